@@ -1,4 +1,5 @@
 using Torc.Commands.Search.Indexes;
+using Torc.Commands.TimeSeries.Samples;
 using Torc.Core.Rows.Streams;
 using Torc.Node;
 using Torc.Node.Replication.Contracts;
@@ -27,6 +28,9 @@ public sealed record CommandOptions : IFamilyOptions
 
     /// <summary>The limits that a stream gets when it first uses idempotency.</summary>
     public IdempotencyHeader StreamIdempotency { get; init; } = IdempotencyHeader.Default;
+
+    /// <summary>The policy of a time series that is created without DUPLICATE_POLICY.</summary>
+    public DuplicatePolicy SeriesDuplicatePolicy { get; init; } = DuplicatePolicy.Last;
 
     /// <summary>Whether RESTORE refuses a payload whose RDB version is unknown.</summary>
     public bool RefusesUnknownRdbVersions { get; init; }

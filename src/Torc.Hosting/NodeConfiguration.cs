@@ -68,6 +68,7 @@ internal static class NodeConfiguration
             BusyThresholdMs = settings.Get(SettingTable.BusyReplyThreshold),
             SparseHyperLogLogBytesMax = (int)settings.Get(DataTypeSettings.SparseBytesMax),
             StreamBlockEntriesMax = settings.Get(DataTypeSettings.StreamBlockEntriesMax),
+            SeriesDuplicatePolicy = settings.Get(DataTypeSettings.SeriesDuplicatePolicy),
             StreamIdempotency = IdempotencyHeader.Default with
             {
                 DurationSeconds = settings.Get(DataTypeSettings.IdempotencySeconds),

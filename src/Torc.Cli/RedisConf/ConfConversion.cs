@@ -21,6 +21,13 @@ internal sealed class ConfConversion
 
     private static readonly string[] BuiltInModules = ["rejson", "redisearch", "redistimeseries", "redisbloom"];
 
+    /// <summary>The options of loadmodule lines, which were used before Redis 8 had directives for them.</summary>
+    private static readonly Dictionary<string, Setting> ModuleOptions = new(StringComparer.OrdinalIgnoreCase)
+    {
+        ["DEFAULT_DIALECT"] = SearchSettings.DefaultDialect,
+        ["DUPLICATE_POLICY"] = DataTypeSettings.SeriesDuplicatePolicy,
+    };
+
     private readonly RedisConfFile _file;
     private readonly AclConversion _acl = new();
     private readonly Dictionary<string, string> _settings = [];
@@ -99,7 +106,7 @@ internal sealed class ConfConversion
                 .WithCaveat("Torc also aborts a script after script-time-max-ms."),
             "client-output-buffer-limit" => AddOutputLimit(value),
             "loadmodule" when BuiltInModules.Contains(Path.GetFileNameWithoutExtension(line.Arguments[0])) =>
-                new Outcome(DirectiveStatus.Review, "Torc has its own implementation. Check the command reference."),
+                ConvertModule(line),
             _ => SettingTable.Find(line.Name) is { } setting ? Copy(setting, line) : LookUp(line.Name, value),
         };
     }
@@ -110,6 +117,21 @@ internal sealed class ConfConversion
             ? outcome.WithCaveat("Redis ignores this password, because its ACL rules let the default user in without "
                 + "one. Torc requires it, so give it to your clients or remove the setting.")
             : outcome;
+
+    private Outcome ConvertModule(ConfLine line)
+    {
+        string explanation = "Torc has its own implementation. Check the command reference.";
+        foreach ((string option, string value) in line.Arguments.Zip(line.Arguments.Skip(1)))
+        {
+            if (!ModuleOptions.TryGetValue(option, out Setting? setting))
+                continue;
+            Outcome outcome = Set(setting, value);
+            if (outcome.Status == DirectiveStatus.Unresolved)
+                return outcome;
+            explanation = $"{outcome.Explanation}. {explanation}";
+        }
+        return new Outcome(DirectiveStatus.Review, explanation);
+    }
 
     private Outcome Copy(Setting setting, ConfLine line) => line.Arguments.Length > 1
         ? Outcome.Unresolved("Expected one value. In redis.conf, a comment needs a line of its own.")
@@ -147,6 +169,9 @@ internal sealed class ConfConversion
     {
         const string subject = "Redis default";
         AddIfUnset(subject, TlsSettings.ProtectedMode, "yes");
+        AddIfUnset(subject, SearchSettings.DefaultDialect, "1");
+        AddIfUnset(subject, SearchSettings.FlushDropsIndexes, "yes");
+        AddIfUnset(subject, DataTypeSettings.SeriesDuplicatePolicy, "block");
         AddIfUnset("no bind line", SettingTable.Bind, "127.0.0.1",
             "Redis listens on all interfaces. For remote clients, convert with --bind.");
         if (HasTlsPort)

@@ -84,6 +84,8 @@ internal class QueryPlan(IndexQueryParser parse) : CommandPlan
             return;
         }
         SearchLimits limits = options.LimitsAt(context.Session.View.Map!.Level);
+        if (options.DefaultDialect is not null)
+            limits = limits with { DefaultDialect = options.DefaultDialect };
         if (!parse(index.Definition, context.Arguments, limits, out IndexQuery? query, out string? error)
             || (options.HasStrictFields && !query.TryMakeStrict(out query, out error)))
         {
@@ -99,6 +101,10 @@ internal class QueryPlan(IndexQueryParser parse) : CommandPlan
         var gatherOptions = new GatherOptions(_timeoutMs)
         {
             Argument = index.Revision,
+            // The replicas parse the command again, and their own default dialects may differ.
+            AddedArguments = options.DefaultDialect is not null && query.Query.Options.ChosenDialect is { } dialect
+                ? ["DIALECT"u8.ToArray(), [(byte)('0' + dialect)]]
+                : null,
             TimeoutHint = TimeoutHint,
             Level = _asksOneReplica ? ConsistencyLevel.One : null,
             IsOutdated = () => NamedIndex.CatalogOf(context.Session).Indexes.GetValueOrDefault(index.Name)?.Revision != index.Revision,

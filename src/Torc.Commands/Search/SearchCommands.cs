@@ -91,10 +91,10 @@ internal static class SearchCommands
             TryParseInfo, filtersDocuments: false),
         MakeLocal("ft.explain", -3, "index query [DIALECT number]",
             "Shows how Torc parses a query.",
-            static (index, context) => Explanation.Write(index, context.Arguments, context.Reply, context.Call.Protocol, asLines: false)),
+            static (index, context) => Explain(index, context, asLines: false)),
         MakeLocal("ft.explaincli", -3, "index query [DIALECT number]",
             "Like FT.EXPLAIN, but returns an array of lines.",
-            static (index, context) => Explanation.Write(index, context.Arguments, context.Reply, context.Call.Protocol, asLines: true)),
+            static (index, context) => Explain(index, context, asLines: true)),
         MakeLocal("ft.syndump", 2, "index", "Returns the terms that have synonyms, with their groups.",
             static (index, context) => index.WriteSynonyms(context.Reply, context.Call.Protocol)),
         Make("ft._list", 1, "", "Returns the names of all indexes.", static () => new ImmediatePlan(List)),
@@ -141,6 +141,10 @@ internal static class SearchCommands
         if (NamedIndex.Find(context.Session, context.Call, context.Reply) is { } index)
             write(index.Definition, context);
     }));
+
+    private static void Explain(IndexDefinition index, PlanContext context, bool asLines) => Explanation.Write(
+        index, context.Arguments, context.Reply, context.Call.Protocol, asLines,
+        context.Session.Node.Options.Search.DefaultDialect);
 
     private static bool TryParseProfile(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,

@@ -8,11 +8,13 @@ namespace Torc.Commands.Search;
 /// <summary>FT.CONFIG: this node's search settings, under their RediSearch names.</summary>
 internal static class SearchConfigCommand
 {
+    private const string DialectSetting = "search-default-dialect";
+
     /// <summary>Each option either maps to a Torc setting or has a fixed value.</summary>
     private static readonly (string Name, string? Setting, string Value)[] Options =
     [
         ("CURSOR_MAX_IDLE", "search-cursor-max-idle", ""),
-        ("DEFAULT_DIALECT", null, "2"),
+        ("DEFAULT_DIALECT", DialectSetting, ""),
         ("MAXAGGREGATERESULTS", "search-results-max", ""),
         ("MAXSEARCHRESULTS", "search-results-max", ""),
         ("MINPREFIX", null, "1"),
@@ -71,7 +73,12 @@ internal static class SearchConfigCommand
             if (!isMap)
                 context.Reply.ArrayHeader(2);
             context.Reply.Bulk(name);
-            context.Reply.Bulk(setting is null ? value : context.Host.Configuration.GetValueOrDefault(setting, ""));
+            context.Reply.Bulk(setting switch
+            {
+                null => value,
+                DialectSetting => $"{context.Session.Node.Options.Search.DefaultDialect ?? 2}",
+                _ => context.Host.Configuration.GetValueOrDefault(setting, ""),
+            });
         }
     }
 

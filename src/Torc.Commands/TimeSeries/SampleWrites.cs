@@ -35,7 +35,7 @@ internal static class SampleWrites
 
     public static void OnAdd(ref WriteContext context)
     {
-        var options = new SeriesOptions(SeriesSettings.Default);
+        var options = new SeriesOptions(SeriesSettings.DefaultOf(context.Options.Commands));
         string? error = ReadSample(context.Arguments[2], context.Arguments[3], context.Now, out Sample sample) ?? options.Read(context.Arguments, 4);
         if (error is not null)
             context.Reply.Error(error, options.ExceedsLimit);
@@ -45,7 +45,7 @@ internal static class SampleWrites
 
     public static void OnIncrease(ref WriteContext context)
     {
-        var options = new SeriesOptions(SeriesSettings.Default, takesTime: true);
+        var options = new SeriesOptions(SeriesSettings.DefaultOf(context.Options.Commands), takesTime: true);
         Sample sample = default;
         string? error = options.Read(context.Arguments, 3)
             ?? ReadSample(options.TimeAt == 0 ? "*"u8 : context.Arguments[options.TimeAt],

@@ -112,7 +112,7 @@ internal static class SeriesCommands
 
     private static void OnCreate(ref WriteContext context)
     {
-        var options = new SeriesOptions(SeriesSettings.Default);
+        var options = new SeriesOptions(SeriesSettings.DefaultOf(context.Options.Commands));
         if ((options.Read(context.Arguments, 2) ?? (context.IsLive ? SeriesErrors.Prefix + "key already exists" : null)) is { } error)
         {
             context.Reply.Error(error, options.ExceedsLimit);

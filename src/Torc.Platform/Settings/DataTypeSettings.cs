@@ -1,3 +1,4 @@
+using Torc.Commands.TimeSeries.Samples;
 using Torc.Core.Rows.Streams;
 using static Torc.Platform.Settings.SettingTypes;
 
@@ -34,6 +35,13 @@ public static class DataTypeSettings
         Group, "stream-idmp-maxsize", 100, 1, IdempotencyHeader.IdsLimit, "",
         "How many idempotency IDs a stream keeps for each producer. It applies like stream-idmp-duration."));
 
+    public static readonly Setting<DuplicatePolicy> SeriesDuplicatePolicy = RuntimeMutable(Choice(
+        Group, "ts-duplicate-policy", DuplicatePolicy.Last,
+        "What a time series does with a second sample for a timestamp, if it is created without DUPLICATE_POLICY. "
+        + "Redis's default is block, which refuses the sample. Existing series keep their policy." + OnAllNodes,
+        ("last", DuplicatePolicy.Last), ("block", DuplicatePolicy.Block), ("first", DuplicatePolicy.First),
+        ("min", DuplicatePolicy.Min), ("max", DuplicatePolicy.Max), ("sum", DuplicatePolicy.Sum)));
+
     public static readonly Setting<RdbVersionCheck> VersionCheck = RuntimeMutable(Choice(
         Group, "rdb-version-check", RdbVersionCheck.Relaxed,
         "How RESTORE treats a payload from a version newer than Redis 8.8 or Valkey 9. relaxed: it is loaded if Torc "
@@ -41,7 +49,7 @@ public static class DataTypeSettings
         ("relaxed", RdbVersionCheck.Relaxed), ("strict", RdbVersionCheck.Strict)));
 
     internal static IEnumerable<Setting> All =>
-        [SparseBytesMax, StreamBlockEntriesMax, IdempotencySeconds, IdempotencyIdsMax, VersionCheck];
+        [SparseBytesMax, StreamBlockEntriesMax, IdempotencySeconds, IdempotencyIdsMax, SeriesDuplicatePolicy, VersionCheck];
 
     private static Setting<T> RuntimeMutable<T>(Setting<T> setting)
         where T : notnull => setting with { IsRuntimeMutable = true };

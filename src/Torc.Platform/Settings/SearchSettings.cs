@@ -74,6 +74,12 @@ public static class SearchSettings
         with
     { IsRuntimeMutable = true };
 
+    public static readonly Setting<int> DefaultDialect = Number(Group, "search-default-dialect", 0, 0, 4, "",
+        "Dialect of a query without DIALECT. Redis's default is 1. 0 means dialect 2, except that single quotes do not "
+        + "make a phrase and tag parameters are literal. The setting of the node that receives the query applies.")
+        with
+    { IsRuntimeMutable = true };
+
     public static readonly Setting<SwitchChoice> StrictFields = Choice(Group, "search-strict-fields",
         SwitchChoice.Off,
         "Whether queries follow Redis's rules for fields: APPLY and FILTER refuse a field that is neither loaded nor "
@@ -86,7 +92,7 @@ public static class SearchSettings
     public static IEnumerable<Setting> All =>
     [
         IndexMemoryMax, IndexRowsPerSecondMax, Timeout, DocumentsMax, MemoryMax, ResultsMax, GroupsMax, CursorsMax,
-        CursorIdleMax, FlushDropsIndexes, StrictFields,
+        CursorIdleMax, FlushDropsIndexes, DefaultDialect, StrictFields,
     ];
 
     internal static IndexOptions Options(SettingValues settings, long memoryBytes) => new()
@@ -106,6 +112,7 @@ public static class SearchSettings
         CursorsMax = settings.Get(CursorsMax),
         CursorIdleMsMax = settings.Get(CursorIdleMax),
         FlushDropsIndexes = settings.Get(FlushDropsIndexes) == SwitchChoice.On,
+        DefaultDialect = settings.Get(DefaultDialect) is > 0 and int dialect ? dialect : null,
         HasStrictFields = settings.Get(StrictFields) == SwitchChoice.On,
     };
 }

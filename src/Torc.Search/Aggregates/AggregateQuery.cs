@@ -56,8 +56,7 @@ public sealed class AggregateQuery : IndexQuery
         var arguments = new ArgumentReader(command, Profile.QueryArgumentIndex(command));
         ReadOnlySpan<byte> text = arguments.Bytes("a query");
         var clauses = new Clauses(arguments);
-        // The newer query syntax applies only once all nodes support cluster feature level 7.
-        clauses.Options.HasLevel7Syntax = limits.HasLevel7Syntax;
+        clauses.Options.Apply(limits);
         return new AggregateQuery(definition, Query.Parse(definition, text, clauses.Options), clauses, limits);
     }
 }

@@ -39,32 +39,33 @@ public sealed class QueryOptions
         Phonetic,
     }
 
-    private int? _dialect;
-
     public Dictionary<string, byte[]> Parameters { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The DIALECT option or else the configured default dialect, or null if there is neither.</summary>
+    public int? ChosenDialect { get; private set; }
+
     /// <summary>Dialect 1 has its own operator precedence. From dialect 3 on, JSON values are arrays.</summary>
-    public int Dialect => _dialect ?? 2;
+    public int Dialect => ChosenDialect ?? 2;
 
     /// <summary>
     /// Whether single quotes denote an exact phrase. Clients that omit DIALECT expect Redis's default, in which they do
     /// not; redis-om, for example, puts single quotes around ordinary word lists.
     /// </summary>
-    internal bool AreSingleQuotesExact => _dialect > 1;
+    internal bool AreSingleQuotesExact => ChosenDialect > 1;
 
     /// <summary>
     /// Whether backslash escapes in tag parameters are removed, as in Redis. Redis accepts parameters only with
     /// DIALECT, so a query without it was written for Torc, and its parameters are taken literally.
     /// </summary>
-    internal bool UnescapesTagParameters => _dialect is not null && HasLevel7Syntax;
+    internal bool UnescapesTagParameters => ChosenDialect is not null && HasLevel7Syntax;
 
-    internal bool HasDialect1Precedence => _dialect == 1 && HasLevel7Syntax;
+    internal bool HasDialect1Precedence => ChosenDialect == 1 && HasLevel7Syntax;
 
     /// <summary>
     /// False while the cluster may have nodes with the older parser. See
     /// <see cref="Running.SearchLimits.HasLevel7Syntax"/>.
     /// </summary>
-    internal bool HasLevel7Syntax { get; set; } = true;
+    internal bool HasLevel7Syntax { get; private set; } = true;
 
     /// <summary>The TIMEOUT option, or null if it was omitted. Zero requests no limit.</summary>
     public long? TimeoutMs { get; private set; }
@@ -89,13 +90,20 @@ public sealed class QueryOptions
     /// </summary>
     internal List<Clause> Conditions { get; } = [];
 
+    /// <summary>Applies the node's rules for parsing. Call it after the options have been read.</summary>
+    internal void Apply(Running.SearchLimits limits)
+    {
+        HasLevel7Syntax = limits.HasLevel7Syntax;
+        ChosenDialect ??= limits.DefaultDialect;
+    }
+
     /// <summary>Consumes the next option if it is a query option, and returns false otherwise.</summary>
     internal bool TryRead(ArgumentReader arguments)
     {
         if (arguments.Take("PARAMS"))
             ReadParameters(arguments);
         else if (arguments.Take("DIALECT"))
-            _dialect = (int)arguments.Integer("DIALECT", 1, 4);
+            ChosenDialect = (int)arguments.Integer("DIALECT", 1, 4);
         else if (arguments.Take("TIMEOUT"))
             TimeoutMs = arguments.Integer("TIMEOUT in milliseconds", 0, int.MaxValue);
         else if (arguments.Take("VERBATIM"))

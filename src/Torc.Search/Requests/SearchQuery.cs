@@ -39,8 +39,7 @@ public sealed class SearchQuery : IndexQuery
         var arguments = new ArgumentReader(command, Profile.QueryArgumentIndex(command));
         ReadOnlySpan<byte> text = arguments.Bytes("a query");
         var options = new SearchOptions(definition, arguments);
-        // The newer query syntax is enabled only when all nodes support it (cluster level 7).
-        options.ParseOptions.HasLevel7Syntax = limits.HasLevel7Syntax;
+        options.ParseOptions.Apply(limits);
         var query = Query.Parse(definition, text, options.ParseOptions);
         options.Resolve(query);
         return new SearchQuery(query, options, limits);

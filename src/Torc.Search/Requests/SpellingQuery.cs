@@ -53,8 +53,7 @@ public sealed class SpellingQuery : IndexQuery
     {
         var arguments = new ArgumentReader(command, 2);
         ReadOnlySpan<byte> text = arguments.Bytes("a query");
-        // The newer query syntax is enabled only when all nodes support it (cluster level 7).
-        var options = new QueryOptions { IsVerbatim = true, HasLevel7Syntax = limits.HasLevel7Syntax };
+        var options = new QueryOptions { IsVerbatim = true };
         int distance = 1;
         while (!arguments.AtEnd)
         {
@@ -66,6 +65,7 @@ public sealed class SpellingQuery : IndexQuery
             else if (!options.TryRead(arguments))
                 throw arguments.UnknownArgumentError();
         }
+        options.Apply(limits);
         TermClause[] words = [.. Query.Parse(definition, text, options).ScoredClauses.Select(scored => scored.Clause).OfType<TermClause>()
             .Where(word => word.Term.Length is > 0 and <= TermPattern.TextBytesMax).DistinctBy(word => word.Term, BytesComparer.Instance)];
         if (words.Length > WordsMax)

@@ -35,6 +35,9 @@ public sealed record SearchLimits
     /// </summary>
     public bool HasLevel7Syntax { get; init; } = true;
 
+    /// <summary>The dialect of a query without DIALECT (<c>search-default-dialect</c>), or null.</summary>
+    public int? DefaultDialect { get; init; }
+
     internal SearchException TooManyResults() => new(
         $"ERR The query asks for more than {ResultsMax} results (search-results-max): "
         + "narrow it, or use FT.AGGREGATE WITHCURSOR");

@@ -33,6 +33,9 @@ public sealed record IndexOptions
     /// <summary>Flushing database 0 also drops all indexes, as in Redis.</summary>
     public bool FlushDropsIndexes { get; init; }
 
+    /// <summary>The dialect for queries without DIALECT that this node receives, or null.</summary>
+    public int? DefaultDialect { get; init; }
+
     /// <summary>Queries must name and load their fields as Redis requires.</summary>
     public bool HasStrictFields { get; init; }
 

@@ -5,7 +5,7 @@ namespace Torc.Commands.TimeSeries.Samples;
 /// <summary>
 /// How a second sample with the same timestamp is handled. The numbers are stored and must not change.
 /// </summary>
-internal enum DuplicatePolicy : byte
+public enum DuplicatePolicy : byte
 {
     Last = 0,
     First = 1,
@@ -29,7 +29,9 @@ internal readonly record struct SeriesSettings(
     long RetentionMs, int ChunkBytes, DuplicatePolicy Policy = default, bool IsUncompressed = false,
     long IgnoreMaxTimeDiffMs = 0, double IgnoreMaxValueDiff = 0)
 {
-    public static SeriesSettings Default => new(0, ChunkBytes: 4096);
+    /// <summary>The settings of a new series whose command has no options.</summary>
+    public static SeriesSettings DefaultOf(CommandOptions options) =>
+        new(0, ChunkBytes: 4096, options.SeriesDuplicatePolicy);
 }
 
 /// <summary>

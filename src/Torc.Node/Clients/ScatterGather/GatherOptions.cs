@@ -15,6 +15,9 @@ internal sealed record GatherOptions(int TimeoutMs)
     /// </summary>
     public ulong Argument { get; init; }
 
+    /// <summary>Arguments that the shards receive after those of the client's command, or null.</summary>
+    public byte[][]? AddedArguments { get; init; }
+
     /// <summary>The consistency level, or null for the connection's read level.</summary>
     public ConsistencyLevel? Level { get; init; }
 

@@ -113,7 +113,8 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions opti
             MsLeft = (int)Math.Max(MsLeft, 1),
             Keys = keys,
         };
-        _pending.Add(new PendingTask(comparison, location, task.Id, TaskCommand.Issue(context, task)));
+        int part = TaskCommand.Issue(context, task, addedArguments: options.AddedArguments);
+        _pending.Add(new PendingTask(comparison, location, task.Id, part));
     }
 
     internal void OnComputed(TaskComparison comparison, ReadOnlyMemory<byte> partial)

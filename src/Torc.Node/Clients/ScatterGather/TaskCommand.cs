@@ -37,7 +37,8 @@ internal static class TaskCommand
     public static int Pause(PlanContext context, Action? backgroundWork = null) =>
         Issue(context, new TaskRequest(TaskPurpose.Pause, context.Session.View.Self, [0]), backgroundWork);
 
-    public static int Issue(PlanContext context, in TaskRequest task, Action? backgroundWork = null)
+    public static int Issue(
+        PlanContext context, in TaskRequest task, Action? backgroundWork = null, byte[][]? addedArguments = null)
     {
         Request request = context.NewRequest(Name);
         request.BackgroundWork = backgroundWork;
@@ -46,8 +47,13 @@ internal static class TaskCommand
         request.Arguments.Add(bytes.Written);
         // TaskPurpose lists the tasks that work on rows first, and only those need the client's command. The rest,
         // starting with the replica placement check, are control messages.
-        for (int index = 0; task.Purpose < TaskPurpose.ConfirmReplicaSets && index < context.Arguments.Count; index++)
-            request.Arguments.Add(context.Arguments[index]);
+        if (task.Purpose < TaskPurpose.ConfirmReplicaSets)
+        {
+            for (int index = 0; index < context.Arguments.Count; index++)
+                request.Arguments.Add(context.Arguments[index]);
+            foreach (byte[] argument in addedArguments ?? [])
+                request.Arguments.Add(argument);
+        }
         return context.IssueToPartition(request, task.Partitions[0]);
     }
 }

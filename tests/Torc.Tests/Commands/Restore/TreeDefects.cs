@@ -169,7 +169,7 @@ internal static class TreeDefects
         Written(to => SampleBlock.Write([new Sample(time, 1), new Sample(time + 1, 2)], to));
 
     private static byte[] Head(DuplicatePolicy policy = default) =>
-        new SeriesHead { Settings = SeriesSettings.Default with { Policy = policy } }.Encode();
+        new SeriesHead { Settings = new SeriesSettings(0, ChunkBytes: 4096, policy) }.Encode();
 
     private static byte[] Written(Action<ByteWriter> write)
     {
