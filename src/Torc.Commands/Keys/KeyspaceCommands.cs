@@ -37,11 +37,13 @@ internal static class KeyspaceCommands
     ];
 
     /// <summary>
-    /// Returns the reason why a change feed prevents the flush, or null. A flush cannot report its keys to a feed, so
-    /// it is refused before anything is deleted.
+    /// Returns the reason why a change feed prevents the flush, or null. A <see cref="KeyByKeyFlush"/> inside a
+    /// transaction would wait for the keys that the transaction holds, so it is refused before anything is deleted.
     /// </summary>
-    internal static string? FindFeedObstacle(PlanContext context) => context.Session.View.Map!.Feeds.FindRefusalReason(
-        FlushesAll(context) ? null : context.Call.Keyspace, "be flushed");
+    internal static string? FindFeedObstacle(PlanContext context) => context.EnclosingTransaction is null
+        ? null
+        : context.Session.View.Map!.Feeds.FindRefusalReason(
+            FlushesAll(context) ? null : context.Call.Keyspace, "be flushed inside a transaction or script");
 
     private static bool FlushesAll(PlanContext context) =>
         context.Call.Spec.Name == "flushall" && !context.Session.IsClusterClient;
@@ -62,7 +64,8 @@ internal static class KeyspaceCommands
         Complexity = "O(P) for P partitions",
         Summary = summary + " Each partition is flushed separately: all earlier writes are deleted, but a concurrent "
             + "write may survive. ASYNC and SYNC behave the same. After a TIMEOUT, only some partitions may be empty, "
-            + "and it is safe to flush again." + ClusterPortNote,
+            + "and it is safe to flush again. A database with a change feed is emptied key by key, and keeps the feed."
+            + ClusterPortNote,
     };
 
     private static bool CheckFlush(Request request, ByteWriter reply)
@@ -93,8 +96,10 @@ internal static class KeyspaceCommands
     private sealed class FlushPlan : PartsPlan
     {
         private readonly List<(byte Database, ushort Partition)> _parts = [];
+        private readonly List<(byte Database, ushort Partition)> _partsWithFeeds = [];
         private IReadOnlyList<ushort> _partitions = [];
         private PartitionSurvey? _survey;
+        private KeyByKeyFlush? _keyByKey;
 
         public override void Start(PlanContext context)
         {
@@ -107,7 +112,9 @@ internal static class KeyspaceCommands
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
-            if (_survey is not { IsDone: false })
+            if (_keyByKey is not null)
+                _keyByKey.OnReply(part, reply);
+            else if (_survey is not { IsDone: false })
                 base.OnReply(context, part, reply);
             else if (_survey.AcceptReply(part, reply))
                 BeginFlushing(context);
@@ -120,11 +127,12 @@ internal static class KeyspaceCommands
             {
                 if (!all && database != context.Call.Keyspace)
                     continue;
+                List<(byte, ushort)> parts = IsKeyByKey(context, database) ? _partsWithFeeds : _parts;
                 foreach (ushort partition in _survey?.NonEmptyPartitions(database, _partitions) ?? _partitions)
-                    _parts.Add((database, partition));
+                    parts.Add((database, partition));
             }
             // Clients that track keys expect an invalidation even if the database was empty.
-            if (_parts.Count == 0 && _partitions.Count > 0)
+            if (_parts.Count == 0 && _partitions.Count > 0 && !IsKeyByKey(context, context.Call.Keyspace))
                 _parts.Add((context.Call.Keyspace, _partitions[0]));
             Begin(context, _parts.Count);
         }
@@ -136,6 +144,9 @@ internal static class KeyspaceCommands
         /// </summary>
         private static IReadOnlyList<ushort> ClusterClientPartitions(Session session) =>
             session.Node.Topology.GetCurrent(session.Now)?.OwnOrRecentlyMoved(session.Now, session.Node.Control.LinkSilenceMs * Instant.MicrosPerMs) ?? [];
+
+        private static bool IsKeyByKey(PlanContext context, byte database) => context.EnclosingTransaction is null
+            && context.Session.View.Map!.Feeds.All.Any(feed => feed.Database == database);
 
         protected override void Issue(PlanContext context, int part)
         {
@@ -151,8 +162,8 @@ internal static class KeyspaceCommands
 
         protected override void OnAllDone(PlanContext context)
         {
-            context.Reply.Ok();
-            context.Finish();
+            _keyByKey = new KeyByKeyFlush(context, _partsWithFeeds, hasDeleted: _parts.Count > 0);
+            _keyByKey.Advance();
         }
     }
 }
