@@ -56,6 +56,7 @@ internal sealed class NodeHost : IDisposable
     private readonly IdleMemoryTrimmer _memoryTrimmer = new();
     private readonly NativeHeapTrimmer _nativeHeapTrimmer = new();
     private ShardHost[] _shards = [];
+    private WrittenMarkFile? _writtenMarks;
     private PeerListener? _peerListener;
     private PeerDialers? _dialers;
     private HostTimer? _timer, _memoryTimer;
@@ -185,11 +186,13 @@ internal sealed class NodeHost : IDisposable
         Parallel.For(0, count, parallel, shard => opened[shard] = OpenStore(shard, disks[shard], bytesEach));
         _storage.Encryption.EraseOutdatedSpareSegments();
         _storage.Encryption.LogStatus(_log);
+        ReplaceWrittenMarks([.. opened.Select(static shard => shard.Report)]);
         var hosts = new ShardHost[count];
         for (int shard = 0; shard < count; shard++)
         {
             Shard engine = _parts.Node.OpenShard(shard, opened[shard].Store, opened[shard].Report, disks[shard], StorageOptions(shard));
             hosts[shard] = new ShardHost(engine, disks[shard], StorageOptions(shard), _parts, _coldReaders, _transport.LoopFor(shard));
+            hosts[shard].Committer.WrittenMarks = _writtenMarks;
         }
         _shards = hosts;
         foreach (IEnumerable<ShardHost> loopShards in hosts.GroupBy(host => _transport.LoopFor(host.Index)))
@@ -204,6 +207,17 @@ internal sealed class NodeHost : IDisposable
         _heapGovernor.Tick();
         foreach (ShardHost host in hosts)
             host.FlushStartupRecords();
+    }
+
+    /// <summary>Adds the previous run's marks to the reports, and starts this run's if it needs them.</summary>
+    private void ReplaceWrittenMarks(RecoveryReport[] reports)
+    {
+        if (_storage.DataPath is not { } directory || WrittenMarkFile.PathFor(directory) is not { } path)
+            return;
+        foreach ((RecoveryReport report, WrittenMark mark) in reports.Zip(WrittenMarkFile.Read(path, reports.Length)))
+            report.WrittenMark = mark;
+        if (_settings.Get(SettingTable.Durability) != DurabilityChoice.Always)
+            _writtenMarks = WrittenMarkFile.TryCreate(path, _storage.Identity.Incarnation, reports.Length);
     }
 
     /// <summary>Starts threads and peer links; clients may be served from now on.</summary>
@@ -344,6 +358,7 @@ internal sealed class NodeHost : IDisposable
         _timer = null;
         foreach (ShardHost shard in _shards)
             shard.StopCleanly();
+        _writtenMarks?.Delete();
     }
 
     /// <summary>Whether a shard refused writes for lack of memory at the last check, a second or two ago.</summary>
@@ -372,6 +387,7 @@ internal sealed class NodeHost : IDisposable
         _parts.Alarms.Dispose(); // the timers that wake shards between ticks
         foreach (ShardHost shard in _shards)
             shard.Dispose();
+        _writtenMarks?.Dispose();
         _stopping.Dispose();
     }
 

@@ -6,6 +6,15 @@ namespace Torc.Storage;
 /// <param name="Description">A human-readable description.</param>
 public readonly record struct Damage(string File, long Offset, string Description);
 
+/// <summary>
+/// How far a run (one lifetime of the process) had written a log. It is recorded before anything that depends on those
+/// writes is acknowledged, in a place that is either current or gone, such as shared memory. A file beside the log
+/// would not do, because a power loss could roll it back together with the log.
+/// </summary>
+/// <param name="Incarnation">The ID of the run.</param>
+/// <param name="Offset">Its last <see cref="ShardStore.WrittenOffset"/>.</param>
+public readonly record struct WrittenMark(ulong Incarnation, long Offset);
+
 /// <summary>The results of log recovery in <see cref="ShardStore.Open"/>.</summary>
 public sealed class RecoveryReport
 {
@@ -27,6 +36,16 @@ public sealed class RecoveryReport
     /// </summary>
     public bool LogProvedComplete =>
         !IsNewLog && _damages.Count == 0 && (CleanStop || PreviousDurability == Durability.Always);
+
+    /// <summary>The mark that an earlier run left for this log, or null. The host sets it after recovery.</summary>
+    public WrittenMark? WrittenMark { get; set; }
+
+    /// <summary>
+    /// Whether <see cref="WrittenMark"/> proves that the log has every record that the given run acknowledged, although
+    /// the run neither synced each write nor stopped cleanly.
+    /// </summary>
+    public bool HasAllWritesOf(ulong incarnation) =>
+        _damages.Count == 0 && WrittenMark is { } mark && mark.Incarnation == incarnation && EndOffset >= mark.Offset;
 
     /// <summary>The corruption in data that may have been durable. Undamaged records are still served.</summary>
     public IReadOnlyList<Damage> Damages => _damages;

@@ -285,6 +285,13 @@ internal sealed class NodeHost
         cache.EvictDownTo(bytesMax);
     }
 
+    /// <summary>Records how far a shard's log is written, as the server does in shared memory.</summary>
+    public void MarkWritten(Shard shard)
+    {
+        if (_context.Settings.PowerLossLosesData)
+            _machine.WrittenMarks[shard.Index] = new WrittenMark(Node.Identity.Incarnation, shard.Store.WrittenOffset);
+    }
+
     public Outbox RentOutbox() => _freeOutboxes.TryPop(out Outbox? free) ? free : new Outbox();
 
     public void Return(Outbox outbox)
@@ -495,6 +502,8 @@ internal sealed class NodeHost
             ForgottenWatermarks.Run(store!, disk, Node.PartitionCount);
         if (_context.Defect is Defect.PromiseNotLogged or Defect.TimestampReused)
             ForgottenWatermarks.ForgetPromises(store!, disk);
+        if (_machine.WrittenMarks.Remove(index, out WrittenMark mark))
+            report!.WrittenMark = mark;
         Shard? opened = null;
         if (!RunOnDisk(() => opened = Node.OpenShard(index, store!, report!, disk, options)))
         {

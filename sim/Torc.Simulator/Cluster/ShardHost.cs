@@ -160,6 +160,7 @@ internal sealed class ShardHost
         if (!_host.RunOnDisk(() => group.Run(_disk)))
             return false;
         Shard.Store.EndFlush(group);
+        _host.MarkWritten(Shard);
         return true;
     }
 
@@ -173,6 +174,7 @@ internal sealed class ShardHost
         if (!Shard.Store.SyncsSeparately)
             Shard.SyncTime.Add(_host.Now.MonotonicMicros - begunMicros);
         Shard.Store.EndFlush(group);
+        _host.MarkWritten(Shard);
         ReleaseOpen();
         Turn(shard => shard.OnStorageProgress());
     });

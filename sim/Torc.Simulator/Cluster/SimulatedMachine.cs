@@ -10,6 +10,7 @@ using Torc.Simulator.Network;
 using Torc.Simulator.Paging;
 using Torc.Simulator.Runs;
 using Torc.Simulator.Time;
+using Torc.Storage;
 using Torc.Storage.Copying;
 
 namespace Torc.Simulator.Cluster;
@@ -85,6 +86,9 @@ internal sealed class SimulatedMachine
     public IReadOnlyList<string>? Seeds { get; set; }
 
     public AcceptorState? SavedVote { get; set; }
+
+    /// <summary>The marks in shared memory, by shard.</summary>
+    public Dictionary<int, WrittenMark> WrittenMarks { get; } = [];
 
     /// <summary>The running process; null while the machine is down or starting.</summary>
     public NodeHost? Host { get; private set; }
@@ -184,6 +188,9 @@ internal sealed class SimulatedMachine
         }
         foreach (CrashableDisk disk in Disks)
             disk.Crash(Random, options);
+        // Every other time, only the disks fail, as when a volume is detached. The marks must then reveal the loss.
+        if (_starts % 2 == 0)
+            WrittenMarks.Clear();
         _inbox.Clear();
         _isPaused = false;
     }

@@ -2,6 +2,7 @@ using Torc.Hosting.Turns;
 using Torc.Node;
 using Torc.Node.Clients.Monitoring;
 using Torc.Node.Replication.Shards;
+using Torc.Platform.Data;
 using Torc.Platform.Metrics;
 using Torc.Platform.Runtime;
 using Torc.Platform.Sockets;
@@ -94,6 +95,9 @@ internal sealed class ShardCommitter
 
     /// <summary>Durations of flush groups.</summary>
     internal LatencyHistogram Flushes { get; } = new();
+
+    /// <summary>Where to record how far the log is written, or null. Set it before the first flush.</summary>
+    internal WrittenMarkFile? WrittenMarks { get; set; }
 
     internal bool IsFull => _gate.HeldBytes > HeldBytesMax;
 
@@ -444,6 +448,7 @@ internal sealed class ShardCommitter
     {
         Interlocked.Exchange(ref _flushedTo, group.EndOffset);
         _host.Store.EndFlush(group);
+        WrittenMarks?.Set(_host.Index, _host.Store.WrittenOffset); // before the gate releases anything
         AdvanceGate();
     }
 

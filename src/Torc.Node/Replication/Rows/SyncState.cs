@@ -3,9 +3,9 @@
 //
 // A run is one lifetime of the process, from start to exit. One unreplicated record holds the durability (fsync)
 // setting of the run that wrote it, one bit for each in-sync partition, and the history of recent runs (LogRuns). The
-// next run trusts those bits only if the log is proved complete: recovery found it intact, and the previous run either
-// stopped cleanly or synced every write. Otherwise every partition must catch up. Using one record ensures that a crash
-// cannot pair one run's bits with another run's setting.
+// next run trusts those bits only if the log is proved complete: recovery found it intact, and the previous run stopped
+// cleanly, synced every write, or left a WrittenMark that the log reaches. Otherwise every partition must catch up.
+// Using one record ensures that a crash cannot pair one run's bits with another run's setting or mark.
 //
 // A node advertises its run and log offset to its peers, which later compare them with its history to detect a
 // rolled-back disk.
@@ -88,9 +88,9 @@ internal sealed class SyncState : IResumable
         ulong incarnation)
     {
         var state = new SyncState(store, durability, partitionCount, new LogRun(incarnation, report.EndOffset));
-        bool known = state.TryLoad(disk, out Durability previous, out bool[]? inSync);
-        bool proved = report.Damages.Count == 0 && report.LogProvedComplete
-            && (report.CleanStop || previous == Durability.Always);
+        bool known = state.TryLoad(disk, out Durability previous, out ulong? writer, out bool[]? inSync);
+        bool proved = (report.LogProvedComplete && (report.CleanStop || previous == Durability.Always))
+            || (writer is { } run && report.HasAllWritesOf(run));
         if (known && proved)
             inSync!.CopyTo(state.Flags, 0);
         state.IsLogProvedComplete = known && proved;
@@ -167,9 +167,12 @@ internal sealed class SyncState : IResumable
 
     public static RecordKey Key => new(KeyspaceSettings.LocalId, 0, RecordName);
 
-    private bool TryLoad(IDisk disk, out Durability durability, [NotNullWhen(true)] out bool[]? inSync)
+    /// <summary>Reads the record. <c>writer</c> is the incarnation of the run that wrote it, if known.</summary>
+    private bool TryLoad(
+        IDisk disk, out Durability durability, out ulong? writer, [NotNullWhen(true)] out bool[]? inSync)
     {
         durability = default;
+        writer = null;
         inSync = null;
         // Keep the disk read for the first Save, which must finish synchronously because the host may start serving
         // right after it.
@@ -186,6 +189,7 @@ internal sealed class SyncState : IResumable
         bool wasAdvertised = format == FormatVersion && row.ReadByte() != 0;
         if (!row.IsFullyRead || runs.Length > LogRuns.CountMax || format is not (FormatVersion or FormatWithoutRuns))
             return false;
+        writer = runs is [.., LogRun newest] ? newest.Incarnation : null;
         inSync = new bool[Flags.Length];
         for (int i = 0; i < inSync.Length; i++)
             inSync[i] = (bits[i / 8] & 1 << i % 8) != 0;

@@ -63,7 +63,8 @@ internal sealed class DiskShard
     /// The number of nodes in the cluster map, or 0 for no map. All are replicas, and this node is the first.
     /// </param>
     /// <param name="beforeShardOpens">An action to run after the store is opened and before the shard is.</param>
-    public (Shard Shard, Outbox Outbox) Open(int nodes, Action? beforeShardOpens = null)
+    /// <param name="mark">The mark that the previous run left. Every run has the incarnation 1.</param>
+    public (Shard Shard, Outbox Outbox) Open(int nodes, Action? beforeShardOpens = null, WrittenMark? mark = null)
     {
         NodeInfo[] members =
             [.. Enumerable.Range(0, Math.Max(nodes, 1)).Select(static id =>
@@ -77,6 +78,7 @@ internal sealed class DiskShard
             node.Control.Start(Now, new Outbox());
         StorageOptions options = _options with { HasOnlyReplica = node.Identity.HasOnlyReplica };
         ShardStore store = OpenStore(options, out RecoveryReport report);
+        report.WrittenMark = mark;
         beforeShardOpens?.Invoke();
         Shard shard = node.OpenShard(0, store, report, Disk, options);
         var outbox = new Outbox();

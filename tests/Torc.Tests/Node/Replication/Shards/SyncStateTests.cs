@@ -1,5 +1,6 @@
 using Torc.Node;
 using Torc.Node.Replication.Shards;
+using Torc.Storage;
 using Torc.Storage.Disk;
 
 namespace Torc.Tests.Node.Replication.Shards;
@@ -21,6 +22,29 @@ public sealed class SyncStateTests
         second.Store.Statistics.AppendedBytesTotal.ShouldBeGreaterThan(0);
         outbox.RequiredLogOffset.ShouldBe(second.Store.AppendedOffset);
         _onDisk.Stop(second.Store);
+    }
+
+    [Theory]
+    [InlineData(1ul, 0, true)]
+    [InlineData(1ul, 8, false)]
+    [InlineData(2ul, 0, false)]
+    [InlineData(null, 0, false)]
+    public void A_killed_replica_stays_in_sync_only_if_its_log_reaches_the_mark_of_its_last_run(
+        ulong? incarnation, int lostBytes, bool isInSync)
+    {
+        var onDisk = new DiskShard(Durability.EverySecond);
+        (Shard first, Outbox outbox) = onDisk.Open(nodes: 3);
+        first.BeginTurn(DiskShard.Now, outbox);
+        first.SetInSync(0, true);
+        first.EndTurn();
+        long written = first.Store.AppendedOffset;
+        onDisk.Stop(first.Store, clean: false);
+
+        (Shard second, _) =
+            onDisk.Open(nodes: 3, mark: incarnation is { } run ? new WrittenMark(run, written + lostBytes) : null);
+
+        second.IsInSync(0).ShouldBe(isInSync);
+        second.Store.Dispose();
     }
 
     /// <summary>
