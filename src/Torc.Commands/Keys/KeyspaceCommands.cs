@@ -38,12 +38,12 @@ internal static class KeyspaceCommands
 
     /// <summary>
     /// Returns the reason why a change feed prevents the flush, or null. A <see cref="KeyByKeyFlush"/> inside a
-    /// transaction would wait for the keys that the transaction holds, so it is refused before anything is deleted.
+    /// script would wait for the keys that the script holds, so it is refused before anything is deleted.
     /// </summary>
     internal static string? FindFeedObstacle(PlanContext context) => context.EnclosingTransaction is null
         ? null
         : context.Session.View.Map!.Feeds.FindRefusalReason(
-            FlushesAll(context) ? null : context.Call.Keyspace, "be flushed inside a transaction or script");
+            FlushesAll(context) ? null : context.Call.Keyspace, "be flushed by a script");
 
     private static bool FlushesAll(PlanContext context) =>
         context.Call.Spec.Name == "flushall" && !context.Session.IsClusterClient;

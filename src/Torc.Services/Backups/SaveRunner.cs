@@ -79,7 +79,7 @@ internal sealed class SaveRunner(BackupHost host, ILogger log) : ISaveRunner
         BackupCatalog catalog = await host.MemberCatalog.Read();
         catalog = await AwaitEnd(catalog.Requests);
         // A request that is open now was made after the save, for example by the same job through another node.
-        BackupRequest request = catalog.Requests is [BackupRequest later, ..] ? later : await host.RequestBackup(catalog);
+        BackupRequest request = catalog.Requests.Count > 0 ? catalog.Requests[0] : await host.RequestBackup(catalog);
         catalog = await AwaitEnd([request]);
         Manifest backup = catalog.Backups.FirstOrDefault(backup => backup.Id == request.Id)
             ?? throw new BackupException($"backup {request.Id} was removed or cannot be read; take another one");

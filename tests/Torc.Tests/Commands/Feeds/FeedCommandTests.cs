@@ -52,7 +52,6 @@ public sealed class FeedCommandTests
         _admin.Run($"TORC.FEED CREATE {arguments}").ShouldStartWith($"-ERR {error}");
 
     [Theory]
-    [InlineData("SELECT 1|MULTI|SELECT 0|FLUSHDB|EXEC")]
     [InlineData("EVAL redis.call('get','p:1');return(redis.pcall('flushdb')) 0")]
     [InlineData("SWAPDB 1 0")]
     [InlineData("TORC.CLUSTER POLICY 0 siblings")]

@@ -43,6 +43,17 @@ public sealed class FeedFlushTests
     }
 
     [Fact]
+    public void A_flush_inside_multi_takes_effect_between_the_other_commands()
+    {
+        var admin = new FeedAdministration(new LoopCluster(3));
+        admin.Run(Create).ShouldBe("+OK");
+
+        admin.Run("WATCH p:1", "MULTI", "SET p:1 v", "FLUSHDB", "SET p:1 w", "EXEC").ShouldEndWith("*3 +OK +OK +OK");
+
+        admin.Entries().ShouldBe(["p:1 set", "p:1 del", "p:1 set"]);
+    }
+
+    [Fact]
     public void A_flush_without_a_majority_fails()
     {
         var admin = new FeedAdministration(new LoopCluster(3));

@@ -9,7 +9,7 @@ public sealed class WrittenMarkFileTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
 
-    public WrittenMarkFileTests() => Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux keeps marks.");
+    public WrittenMarkFileTests() => Requires.Linux();
 
     private string Path => _directory.File("marks");
 

@@ -37,8 +37,8 @@ public sealed class SyncStateTests
         first.BeginTurn(DiskShard.Now, outbox);
         first.SetInSync(0, true);
         first.EndTurn();
-        long written = first.Store.AppendedOffset;
         onDisk.Stop(first.Store, clean: false);
+        long written = first.Store.WrittenOffset;
 
         (Shard second, _) =
             onDisk.Open(nodes: 3, mark: incarnation is { } run ? new WrittenMark(run, written + lostBytes) : null);
