@@ -11,6 +11,7 @@ using System.Buffers.Binary;
 using System.IO.MemoryMappedFiles;
 using System.Text;
 using Torc.Base;
+using Torc.Platform.Disks;
 using Torc.Storage;
 
 namespace Torc.Platform.Data;
@@ -33,10 +34,19 @@ internal sealed class WrittenMarkFile : IDisposable
         _view = _mapping.CreateViewAccessor();
     }
 
-    /// <summary>The file of a data directory, or null if this system has no place for it.</summary>
-    internal static string? PathFor(string directory) => PortableMode.IsOn
-        ? null
-        : Path.Combine(SharedMemory, $"torc-{StableHash.Hash64(Encoding.UTF8.GetBytes(directory)):x16}");
+    /// <summary>
+    /// The file of a data directory, or null if this system has no place for it that is only in memory. A systemd
+    /// service uses its runtime directory, because RemoveIPC clears its shared memory.
+    /// </summary>
+    internal static string? PathFor(string directory)
+    {
+        string folder = Environment.GetEnvironmentVariable("RUNTIME_DIRECTORY") is { Length: > 0 } runtime
+            ? runtime.Split(':')[0]
+            : SharedMemory;
+        return PortableMode.IsOn || !Directory.Exists(folder) || FileSystem.FormatOf(folder) != "tmpfs"
+            ? null
+            : Path.Combine(folder, $"torc-{StableHash.Hash64(Encoding.UTF8.GetBytes(directory)):x16}");
+    }
 
     /// <summary>Returns the marks that an earlier run left, by shard, or none.</summary>
     internal static WrittenMark[] Read(string path, int shards)

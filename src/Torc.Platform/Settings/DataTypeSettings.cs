@@ -49,7 +49,10 @@ public static class DataTypeSettings
         ("relaxed", RdbVersionCheck.Relaxed), ("strict", RdbVersionCheck.Strict)));
 
     internal static IEnumerable<Setting> All =>
-        [SparseBytesMax, StreamBlockEntriesMax, IdempotencySeconds, IdempotencyIdsMax, SeriesDuplicatePolicy, VersionCheck];
+    [
+        SparseBytesMax, StreamBlockEntriesMax, IdempotencySeconds, IdempotencyIdsMax, SeriesDuplicatePolicy,
+        VersionCheck,
+    ];
 
     private static Setting<T> RuntimeMutable<T>(Setting<T> setting)
         where T : notnull => setting with { IsRuntimeMutable = true };
