@@ -178,8 +178,8 @@ internal sealed class NodeHost
     {
         LinkPolicy policy = Node.Control.Policy;
         PeerGreeting own = Node.CreateGreeting(policy, 1, new UInt128(Random.Next(), Random.Next()));
-        if (_context.Defect == Defect.WipeUnnoticed)
-            // Fake the log position, which would otherwise reveal the wipe to the peers.
+        if (_context.Defect is Defect.WipeUnnoticed or Defect.WrittenMarkBehind)
+            // Fake the log position, which would otherwise reveal the loss to the peers.
             own = own with { Runs = new LogRuns(new LogRun(own.Incarnation, long.MaxValue)) };
         return new LinkHandshake(own, _context.Secret, target?.Node, policy, dialsAnyone: target is { Node: null });
     }
@@ -288,8 +288,9 @@ internal sealed class NodeHost
     /// <summary>Records how far a shard's log is written, as the server does in shared memory.</summary>
     public void MarkWritten(Shard shard)
     {
+        long offset = _context.Defect == Defect.WrittenMarkBehind ? 0 : shard.Store.WrittenOffset;
         if (_context.Settings.PowerLossLosesData)
-            _machine.WrittenMarks[shard.Index] = new WrittenMark(Node.Identity.Incarnation, shard.Store.WrittenOffset);
+            _machine.WrittenMarks[shard.Index] = new WrittenMark(Node.Identity.Incarnation, offset);
     }
 
     public Outbox RentOutbox() => _freeOutboxes.TryPop(out Outbox? free) ? free : new Outbox();

@@ -30,6 +30,9 @@ public enum Defect
     /// <summary>A wiped node keeps its data directory ID, so it treats its empty replicas as in sync.</summary>
     WipeUnnoticed,
 
+    /// <summary>A node's written marks stay at zero, so it trusts a log that has lost its end.</summary>
+    WrittenMarkBehind,
+
     /// <summary>Every replica claims to be in sync, even after it has lost data.</summary>
     UnsyncedReplicaCounts,
 

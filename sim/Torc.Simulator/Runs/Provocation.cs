@@ -34,6 +34,7 @@ internal static class Provocation
         Defect.ReplyBeforeWrite => UnwrittenLog(drawn),
         Defect.ReadBeforeSync => SingleNode(StrictQuorums(drawn, FaultKind.PowerLoss)),
         Defect.WipeUnnoticed or Defect.RootsAlwaysMatch => StrictQuorums(drawn, FaultKind.Wipe),
+        Defect.WrittenMarkBehind => UnsyncedBridge(drawn),
         Defect.UnsyncedReplicaCounts => ShortTimeouts(StrictQuorums(drawn, FaultKind.Wipe)),
         Defect.SupersededWriteCounts => StaleCoordinators(drawn),
         Defect.WeakReads or Defect.DigestAlwaysMatches => StrictQuorums(drawn, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.Pause),
@@ -286,11 +287,21 @@ internal static class Provocation
     /// <summary>
     /// Kills a single-node cluster. A kill loses only that node's unwritten log, so other replicas would hide the loss.
     /// </summary>
-    private static RunSettings UnwrittenLog(RunSettings drawn)
+    private static RunSettings UnwrittenLog(RunSettings drawn) =>
+        WithoutSyncs(SingleNode(StrictQuorums(drawn, FaultKind.Kill)));
+
+    /// <summary>
+    /// The bridge of <see cref="BridgeFaults"/> does not sync its log. It is either killed, which loses nothing, or
+    /// loses writes that only the node that is cut off still has.
+    /// </summary>
+    private static RunSettings UnsyncedBridge(RunSettings drawn)
     {
-        RunSettings settings = SingleNode(StrictQuorums(drawn, FaultKind.Kill));
-        return settings with { Storage = settings.Storage with { Durability = Durability.OperatingSystem } };
+        RunSettings settings = WithoutSyncs(WipedBridgeWithWatermark(drawn));
+        return settings with { Faults = settings.Faults with { Kinds = [FaultKind.Kill, FaultKind.PowerLoss] } };
     }
+
+    private static RunSettings WithoutSyncs(RunSettings settings) =>
+        settings with { Storage = settings.Storage with { Durability = Durability.OperatingSystem } };
 
     /// <summary>
     /// The nodes of a busy cache are cut off for so long that tombstones are collected without them. Repair is slow to

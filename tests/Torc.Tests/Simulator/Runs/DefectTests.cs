@@ -26,6 +26,7 @@ public class DefectTests
         [Defect.ReplyBeforeWrite] = ([1], 1),
         [Defect.LyingDisk] = ([1], 1),
         [Defect.WipeUnnoticed] = ([1], 26),
+        [Defect.WrittenMarkBehind] = ([1, 4], 1),
         [Defect.UnsyncedReplicaCounts] = ([3], 1),
         [Defect.SupersededWriteCounts] = ([1], 1),
         [Defect.StoppedWallClock] = ([6], 1),
@@ -96,9 +97,6 @@ public class DefectTests
         [Defect.CommittedKeyDropped] = ([12], 1),
         [Defect.HoldsNotConfirmed] = ([21], 1),
         [Defect.HoldsNotReleased] = ([22], 1),
-        [Defect.SweepIgnoresLeases] = ([25], 1),
-        [Defect.SweepIgnoresClaims] = ([25], 1),
-        [Defect.RetiredTreeForgotten] = ([25], 1),
     };
 
     /// <summary>Like <see cref="Expected"/>, for defects in removing garbage and in leaving out absent nodes.</summary>
@@ -107,6 +105,9 @@ public class DefectTests
         [Defect.DeadlinesForgotten] = ([34], 1),
         [Defect.TombstonesForgotten] = ([34], 1),
         [Defect.ChunksForgotten] = ([34], 1),
+        [Defect.SweepIgnoresLeases] = ([25], 1),
+        [Defect.SweepIgnoresClaims] = ([25], 1),
+        [Defect.RetiredTreeForgotten] = ([25], 1),
         [Defect.CoverageIgnored] = ([1], 1),
         [Defect.WipedReplicaRejoins] = ([1, 4], 1),
         [Defect.LeftOutReplicaNeedsAllPeers] = ([35], 2),
