@@ -20,7 +20,7 @@ namespace Torc.Services.Backups;
 /// <remarks>
 /// Besides backups, a node can keep an archive: a base snapshot followed by continuous uploads of its logs.
 /// </remarks>
-internal sealed class BackupHost : IDisposable
+internal sealed class BackupHost : ISaveHost, IDisposable
 {
     private const string FolderName = "backup";
     private const int PollMsMax = 1_000, StepsPerPoll = 4, StallMs = 60_000;
@@ -50,6 +50,7 @@ internal sealed class BackupHost : IDisposable
 
     private volatile BackupWorker? _worker;
     private Task _running = Task.CompletedTask;
+    private long _polledMicros = HostClock.MonotonicMicros; // when the scheduler last completed a step
 
     private BackupHost(NodeHost host, DataDirectory directory, ILogger log)
     {
@@ -85,12 +86,16 @@ internal sealed class BackupHost : IDisposable
 
     internal ClusterView View => _host.View;
 
+    public BackupCatalog KnownCatalog => (_reader.IsValueCreated ? _reader.Value.Current : null) ?? BackupCatalog.Empty;
+
+    public long WallMs => HostClock.Now.WallMs;
+
     /// <summary>The current backup status. Reading it is thread-safe and does not block.</summary>
     internal BackupState State
     {
         get
         {
-            BackupCatalog catalog = (_reader.IsValueCreated ? _reader.Value.Current : null) ?? BackupCatalog.Empty;
+            BackupCatalog catalog = KnownCatalog;
             long lastGoodMs = catalog.LastGood?.AskedMs ?? 0;
             bool isOverdue = catalog.Policy.EveryMs > 0 && HostClock.Now.WallMs - (lastGoodMs > 0 ? lastGoodMs : _startedMs) > (2 * catalog.Policy.EveryMs) + OverdueMs;
             string problem = _problems.MostSevere ?? StallProblem ?? (catalog.Problem.Length > 0 ? catalog.Problem
@@ -163,15 +168,26 @@ internal sealed class BackupHost : IDisposable
         await Task.WhenAny(_running, Task.Delay(StopTimeout));
     }
 
+    public Task<BackupCatalog> ReadCatalog() => MemberCatalog.Read();
+
+    public void CheckPolling()
+    {
+        _ = MemberCatalog;
+        if (HostClock.MonotonicMicros - Volatile.Read(ref _polledMicros) > BackupDispatcher.TimeoutMs * 1_000L)
+            throw new BackupException(
+                $"{_problems.MostSevere ?? $"{Destination.Address} does not respond"}; a backup that has started "
+                + "continues when the destination works again");
+    }
+
     /// <summary>Requests a backup on behalf of a client.</summary>
-    internal Task<BackupRequest> RequestBackup(BackupCatalog catalog) => View.ClockIsTrusted
+    public Task<BackupRequest> RequestBackup(BackupCatalog catalog) => View.ClockIsTrusted
         ? MemberCatalog.RequestBackup(catalog, HostClock.Now.WallMs, isScheduled: false)
         : throw new BackupException(
             "this node's clock differs too much from the other nodes', so the backup would get a wrong date; "
             + "use another node");
 
     /// <summary>Sleeps for a fraction of the polling interval, and returns false if the node is stopping.</summary>
-    internal Task<bool> PauseForStep() => Pause(PollMs / StepsPerPoll);
+    public Task<bool> PauseForStep() => Pause(PollMs / StepsPerPoll);
 
     public void Dispose()
     {
@@ -205,6 +221,7 @@ internal sealed class BackupHost : IDisposable
             if (!await PauseForStep())
                 return;
         }
+        Volatile.Write(ref _polledMicros, HostClock.MonotonicMicros);
         BackupCatalogReader reader = _reader.Value;
         var logs = new NodeLogs(_host, _retained, (int)_directory.Identity.SegmentBytes);
         var ledger = new UploadLedger(Path.Combine(FolderIn(_directory), "ledger.json"));
@@ -226,6 +243,7 @@ internal sealed class BackupHost : IDisposable
                     return;
                 await worker.ReportProgress(catalog);
                 await scheduler.Step(catalog, View, PollMs, HostClock.Now.WallMs);
+                Volatile.Write(ref _polledMicros, HostClock.MonotonicMicros);
                 await _gapDetector.Step(reader.Folder, catalog.Policy, View);
             });
             if (Self is not null && reader.Current is { } last)

@@ -1,15 +1,33 @@
 using Torc.Commands.Backups;
-using Torc.Platform.Runtime;
 using Torc.Services.Backups.Destinations;
 using Torc.Services.Backups.Repository;
 
 namespace Torc.Services.Backups;
 
+/// <summary>The part of <see cref="BackupHost"/> that saves use.</summary>
+internal interface ISaveHost
+{
+    /// <summary>The catalog as it was last read, which is empty at first.</summary>
+    BackupCatalog KnownCatalog { get; }
+
+    long WallMs { get; }
+
+    Task<BackupCatalog> ReadCatalog();
+
+    Task<BackupRequest> RequestBackup(BackupCatalog catalog);
+
+    /// <summary>Throws if this node would not learn of the end of a backup.</summary>
+    void CheckPolling();
+
+    /// <summary>Sleeps briefly, and returns false if the node is stopping.</summary>
+    Task<bool> PauseForStep();
+}
+
 /// <summary>
 /// Takes backups for SAVE and BGSAVE. A backup that is already in progress may lack the caller's writes, so a save
 /// waits for it and takes the next one. All saves that arrive in the meantime share that next backup.
 /// </summary>
-internal sealed class SaveRunner(BackupHost host, ILogger log) : ISaveRunner
+internal sealed class SaveRunner(ISaveHost host, ILogger log) : ISaveRunner
 {
     private readonly Lock _lock = new();
     private TaskCompletionSource<string?>? _waiting; // shared by the saves that have not begun
@@ -22,7 +40,7 @@ internal sealed class SaveRunner(BackupHost host, ILogger log) : ISaveRunner
         {
             lock (_lock)
             {
-                BackupCatalog catalog = host.Catalog?.Current ?? BackupCatalog.Empty;
+                BackupCatalog catalog = host.KnownCatalog;
                 long completeMs = catalog.LastGood?.AskedMs ?? 0;
                 return new SaveStatus(
                     completeMs, _isRunning || catalog.Requests.Count > 0, _failedMs > completeMs, _saves);
@@ -65,7 +83,7 @@ internal sealed class SaveRunner(BackupHost host, ILogger log) : ISaveRunner
         }
         lock (_lock)
         {
-            _failedMs = problem is null ? 0 : HostClock.Now.WallMs;
+            _failedMs = problem is null ? 0 : host.WallMs;
             _saves += problem is null ? 1 : 0;
             _isRunning = _waiting is not null;
             if (_isRunning)
@@ -76,7 +94,7 @@ internal sealed class SaveRunner(BackupHost host, ILogger log) : ISaveRunner
 
     private async Task TakeBackup()
     {
-        BackupCatalog catalog = await host.MemberCatalog.Read();
+        BackupCatalog catalog = await host.ReadCatalog();
         catalog = await AwaitEnd(catalog.Requests);
         // A request that is open now was made after the save, for example by the same job through another node.
         BackupRequest request = catalog.Requests.Count > 0 ? catalog.Requests[0] : await host.RequestBackup(catalog);
@@ -92,7 +110,7 @@ internal sealed class SaveRunner(BackupHost host, ILogger log) : ISaveRunner
     {
         while (true)
         {
-            BackupCatalog catalog = host.MemberCatalog.Current!;
+            BackupCatalog catalog = host.KnownCatalog;
             if (!catalog.Requests.Any(open => requests.Any(request => request.Id == open.Id)))
                 return catalog;
             if (!await host.PauseForStep())

@@ -54,19 +54,39 @@ public sealed class FeedFlushTests
     }
 
     [Fact]
-    public void A_flush_without_a_majority_fails()
+    public void A_flush_deletes_acknowledged_keys_that_only_one_replica_has()
     {
         var admin = new FeedAdministration(new LoopCluster(3));
-        admin.Run("SET p:1 v", Create, "TORC.CONSISTENCY READ ONE WRITE ONE").ShouldBe("+OK +OK +OK");
-        foreach (int peer in new[] { 1, 2 })
+        LoopCluster cluster = admin.Cluster;
+        admin.Run(Create).ShouldBe("+OK");
+        admin.Entries().ShouldBeEmpty();
+        cluster.Cut(2, 0);
+        cluster.Cut(2, 1);
+        cluster[2].Call("TORC.CONSISTENCY", "WRITE", "ONE").ShouldBe("+OK");
+        for (int key = 0; key < 20; key++)
+            cluster[2].Call("SET", $"other:{key}", "v").ShouldBe("+OK");
+        for (int peer = 0; peer < 2; peer++)
         {
-            admin.Cluster.Cut(0, peer);
-            admin.Cluster.Cut(peer, 0);
+            cluster.DropFrames(2, peer);
+            cluster.Heal(2, peer);
         }
+
+        admin.Run("FLUSHDB").ShouldBe("+OK");
+
+        cluster.Elapse(5_000);
+        admin.Run("TORC.CONSISTENCY READ ALL", "KEYS *").ShouldBe($"+OK {OnlyTheStream}");
+    }
+
+    [Fact]
+    public void A_flush_deletes_nothing_while_a_node_is_down_because_that_node_may_have_other_keys()
+    {
+        var admin = new FeedAdministration(new LoopCluster(3));
+        admin.Run("SET p:1 v", Create, "SELECT 1", "SET kept v").ShouldBe("+OK +OK +OK +OK");
+        admin.Cluster.Kill(2);
         admin.Cluster.Elapse(10_000);
 
-        admin.Run("FLUSHDB").ShouldStartWith("-UNAVAILABLE");
+        admin.Run("FLUSHALL").ShouldStartWith("-UNAVAILABLE node 2 is down");
 
-        admin.Run("GET p:1").ShouldBe("$1 v");
+        admin.Run("GET kept", "FLUSHDB", "SELECT 0", "GET p:1").ShouldBe("$1 v +OK +OK $1 v");
     }
 }

@@ -43,6 +43,16 @@ public sealed class DefaultDialectTests
         _cluster.Ask(1, command).ShouldBe(_cluster.Ask(0, command));
     }
 
+    [Theory]
+    [InlineData("FT.INFO i", "*")]
+    [InlineData("FT.PROFILE i SEARCH QUERY * SORTBY n", "*2 *")]
+    [InlineData("FT.SEARCH i * SUMMARIZE HIGHLIGHT", "*")]
+    [InlineData("FT.AGGREGATE i * LOAD * WITHCURSOR", "*2 *")]
+    [InlineData("FT.DEL i d:1", ":1")]
+    [InlineData("FT.DROPINDEX i DD", "+OK")]
+    public void The_added_dialect_does_not_break_a_command(string command, string reply) =>
+        _cluster.Ask(1, command).ShouldStartWith(reply);
+
     [Fact]
     public void The_dialect_in_effect_is_reported()
     {

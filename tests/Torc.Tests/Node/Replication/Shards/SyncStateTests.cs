@@ -1,4 +1,5 @@
 using Torc.Node;
+using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 using Torc.Storage.Disk;
@@ -45,6 +46,26 @@ public sealed class SyncStateTests
 
         second.IsInSync(0).ShouldBe(isInSync);
         second.Store.Dispose();
+    }
+
+    [Fact]
+    public void The_records_of_a_later_start_that_crashed_do_not_make_up_for_the_lost_end_of_a_log()
+    {
+        var onDisk = new DiskShard(Durability.EverySecond);
+        (Shard first, Outbox outbox) = onDisk.Open(nodes: 3);
+        first.BeginTurn(DiskShard.Now, outbox);
+        first.SetInSync(0, true);
+        first.EndTurn();
+        onDisk.Stop(first.Store, clean: false);
+        var beyondTheLog = new WrittenMark(1, first.Store.WrittenOffset + 8);
+        ShardStore second = onDisk.OpenStore();
+        second.PutMetadata(new RecordKey(SyncState.Key.Keyspace, 0, "other"u8), "1"u8).ShouldBe(PutOutcome.Done);
+        onDisk.Stop(second, clean: false);
+
+        (Shard third, _) = onDisk.Open(nodes: 3, mark: beyondTheLog);
+
+        third.IsInSync(0).ShouldBeFalse();
+        third.Store.Dispose();
     }
 
     /// <summary>
