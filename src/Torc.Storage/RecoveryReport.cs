@@ -29,6 +29,9 @@ public sealed class RecoveryReport
     /// <summary>Durability of the previous run; null when there was none.</summary>
     public Durability? PreviousDurability { get; internal set; }
 
+    /// <summary>The log offset at which the previous run began; null when there was none.</summary>
+    public long? PreviousRunOffset { get; internal set; }
+
     /// <summary>
     /// Whether the log provably has every record that the previous run acknowledged: that run stopped cleanly or used
     /// <see cref="Durability.Always"/>, and nothing is damaged. Always false for a new log, because it may replace a

@@ -40,11 +40,11 @@ internal static class SaveCommands
         new()
         {
             Name = "lastsave", Arity = 1, Kind = CommandKind.Session, Group = Group, Since = Since,
-            OnSession = static (in context) => context.Reply.Integer(LastSaveSeconds(context.Host)),
+            OnSession = OnLastSave,
             Flags = CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast,
             Categories = ["admin", "fast", "dangerous"], Tips = CommandTips.Nondeterministic,
             Summary = "Returns the time at which the last complete backup began or, if there is none, at which this "
-                + "node started.",
+                + "node started. Without a backup destination, it returns the current time.",
         },
         new()
         {
@@ -75,6 +75,10 @@ internal static class SaveCommands
             reply.Error(InMemoryError);
         return !isInMemory;
     }
+
+    /// <summary>Without a destination the time must advance, or a script that waits for it would never end.</summary>
+    private static void OnLastSave(in SessionContext context) => context.Reply.Integer(
+        context.Host.Backups is null ? context.Now.WallMs / 1_000 : LastSaveSeconds(context.Host));
 
     private static void OnBackgroundSave(in SessionContext context)
     {

@@ -2,6 +2,9 @@
 // remove the feed's streams and record no entries. So this scans the partitions and runs DEL for each key, and the feed
 // records the deletion of a covered key like any other. Each partition is scanned once, in hash order, so the flush
 // ends even while clients keep adding keys.
+//
+// A watermark also deletes the keys that its quorum has not seen, such as those written at ONE or with a sloppy quorum.
+// To find those, the scans and the deletes have to read all replicas, whatever the connection's levels are.
 
 using Torc.Core.Replication;
 using Torc.Node.Clients.Plans;
@@ -65,8 +68,7 @@ internal sealed class KeyByKeyFlush(
     {
         Request request = context.NewRequest(InternalCommands.Scan);
         request.Keyspace = page.Database;
-        // The connection's level may be too low to see all acknowledged keys.
-        request.ReadLevel = Levels.AtLeastGlobalQuorum(request.ReadLevel);
+        request.ReadLevel = ConsistencyLevel.All;
         NumberArgument.Add(request.Arguments, page.From);
         NumberArgument.Add(request.Arguments, ScanBudgetRecords);
         _scans.Add(context.IssueToPartition(request, page.Partition), page);
@@ -90,6 +92,7 @@ internal sealed class KeyByKeyFlush(
     {
         Request request = context.NewRequest("del");
         request.Keyspace = database;
+        request.WriteLevel = ConsistencyLevel.All; // DEL reads at its write level, and ignores a key that it misses
         request.Arguments.Add(key);
         context.Issue(request);
     }

@@ -3,6 +3,7 @@ using Torc.Core.Maps;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Clients.Sessions;
+using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -37,13 +38,23 @@ internal static class KeyspaceCommands
     ];
 
     /// <summary>
-    /// Returns the reason why a change feed prevents the flush, or null. A <see cref="KeyByKeyFlush"/> inside a
-    /// script would wait for the keys that the script holds, so it is refused before anything is deleted.
+    /// Returns the error if a change feed prevents the flush, or null. A <see cref="KeyByKeyFlush"/> needs all
+    /// replicas, and inside a script it would wait for the keys that the script holds.
     /// </summary>
-    internal static string? FindFeedObstacle(PlanContext context) => context.EnclosingTransaction is null
-        ? null
-        : context.Session.View.Map!.Feeds.FindRefusalReason(
-            FlushesAll(context) ? null : context.Call.Keyspace, "be flushed by a script");
+    internal static string? FindFeedObstacle(PlanContext context)
+    {
+        ClusterView view = context.Session.View;
+        ClusterMap map = view.Map!;
+        byte? database = FlushesAll(context) ? null : context.Call.Keyspace;
+        if (map.Feeds.FindRefusalReason(database, "be flushed by a script") is not { } reason)
+            return null;
+        if (context.EnclosingTransaction is not null)
+            return $"ERR {reason}";
+        return map.Nodes.FirstOrDefault(node => !view.IsUp(node.Id) && map.PartitionsOf(node.Id).Length > 0) is { } down
+            ? $"UNAVAILABLE node {down.Id} is down, and flushing a database with a change feed needs all replicas; "
+                + "start or remove the node, or drop the feed"
+            : null;
+    }
 
     private static bool FlushesAll(PlanContext context) =>
         context.Call.Spec.Name == "flushall" && !context.Session.IsClusterClient;
@@ -64,8 +75,8 @@ internal static class KeyspaceCommands
         Complexity = "O(P) for P partitions",
         Summary = summary + " Each partition is flushed separately: all earlier writes are deleted, but a concurrent "
             + "write may survive. ASYNC and SYNC behave the same. After a TIMEOUT, only some partitions may be empty, "
-            + "and it is safe to flush again. A database with a change feed is emptied key by key, and keeps the feed."
-            + ClusterPortNote,
+            + "and it is safe to flush again. A database with a change feed is emptied key by key, which needs all "
+            + "replicas, and keeps the feed." + ClusterPortNote,
     };
 
     private static bool CheckFlush(Request request, ByteWriter reply)

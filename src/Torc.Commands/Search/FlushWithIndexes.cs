@@ -21,7 +21,7 @@ internal sealed class FlushWithIndexes(CommandPlan flush) : CommandPlan
     {
         if (KeyspaceCommands.FindFeedObstacle(context) is { } obstacle)
         {
-            context.Reply.Error($"ERR {obstacle}");
+            context.Reply.Error(obstacle);
             context.Finish();
             return;
         }

@@ -59,7 +59,7 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys, ILogger lo
 
     private Dictionary<string, object> Status() => BackupReplies.Status(host.Destination.Address, host.State, host.Catalog?.Current, _verifier.RunningId);
 
-    /// <summary>It has no timeout, because SAVE waits for as long as the backup takes.</summary>
+    /// <summary>SAVE waits for as long as the backup takes, unless the destination stops working.</summary>
     private async Task<object> Save()
     {
         try

@@ -17,7 +17,10 @@ internal sealed class IgnoredSaves(ILogger log) : ISaveRunner
 
     private long _warnUntilMicros = long.MinValue, _nextLogMicros = long.MinValue;
 
-    public SaveStatus Status => new() { HasFailed = HostClock.MonotonicMicros < Volatile.Read(ref _warnUntilMicros) };
+    /// <summary>It reports no failure, because programs check INFO after BGSAVE.</summary>
+    public SaveStatus Status => default;
+
+    internal bool HasRecentSave => HostClock.MonotonicMicros < Volatile.Read(ref _warnUntilMicros);
 
     public void Start()
     {

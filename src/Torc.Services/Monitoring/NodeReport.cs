@@ -182,7 +182,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
             Vitals = _monitor!.Vitals(totals, _backups?.State, seconds) with
             {
                 HasUnfinishedImport = LocalImportNote.IsSet(host),
-                HasIgnoredSave = host.ProcessEnvironment.Saves is IgnoredSaves { Status.HasFailed: true },
+                HasIgnoredSave = host.ProcessEnvironment.Saves is IgnoredSaves { HasRecentSave: true },
             },
         };
         return host.View.Membership switch

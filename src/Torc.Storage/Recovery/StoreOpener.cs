@@ -113,6 +113,7 @@ internal static class StoreOpener
         if (newestRun != null)
             cut.FindRunMarker(newestRun.Value.Run);
         report.PreviousDurability = newestRun?.Durability;
+        report.PreviousRunOffset = newestRun?.Run * options.SegmentBytes;
         report.Segments = cut.Kept.Count;
         foreach (FoundSegment segment in cut.Kept)
             report.LogBytes += segment.End;

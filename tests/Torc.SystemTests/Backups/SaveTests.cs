@@ -39,18 +39,17 @@ public sealed class SaveTests
     }
 
     [SystemFact]
-    public void Without_a_destination_lastsave_stands_still_and_the_node_warns()
+    public void Without_a_destination_a_backup_script_ends_and_the_node_warns()
     {
         using TorcCluster cluster = TorcCluster.Start(1, "--partitions=16");
         using RespClient client = cluster[0].Connect();
         long before = client.Call("LASTSAVE").Integer;
-        Wait.Until("the next second", () => long.Parse(client.Call("TIME").Items[0].Text) > before + 1);
 
         client.Text("BGSAVE").ShouldBe("Background saving started");
         client.Text("SAVE").ShouldBe("OK");
 
-        client.Call("LASTSAVE").Integer.ShouldBe(before);
-        Persistence(client).ShouldContain("rdb_last_bgsave_status:err");
+        Wait.Until("LASTSAVE to change", () => client.Call("LASTSAVE").Integer != before);
+        Persistence(client).ShouldContain("rdb_last_bgsave_status:ok");
         cluster[0].Get("/v1/status").ShouldMatch("(?s)Needs attention.*saved nothing.*backup-destination");
         Wait.UntilHolds(() => cluster[0].Process.Errors.ShouldMatch("saved nothing.*backup-destination"));
     }

@@ -8,7 +8,7 @@ namespace Torc.SystemTests.Feeds;
 public sealed class FeedFlushTests
 {
     [SystemFact]
-    public void A_flush_with_a_node_down_reports_each_covered_key_to_the_feed()
+    public void A_flush_needs_all_nodes_and_reports_each_covered_key_to_the_feed()
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--partitions=16");
         using RespClient client = cluster[0].Connect();
@@ -18,8 +18,10 @@ public sealed class FeedFlushTests
         client.Text("TORC.FEED", "CREATE", "users", "PREFIX", "user:").ShouldBe("OK");
         cluster[2].Kill();
         Wait.Until("the node to be down", () => client.Text("INFO", "cluster")!.Contains("torc_nodes_up:2"));
+        client.Text("FLUSHALL")!.ShouldStartWith("UNAVAILABLE");
+        cluster[2].Start();
 
-        client.Text("FLUSHALL").ShouldBe("OK");
+        Wait.UntilHolds(() => client.Text("FLUSHALL").ShouldBe("OK"));
 
         client.Call("KEYS", "*").Items.ShouldHaveSingleItem().Text.ShouldBe("__feed__:users:0");
         Wait.UntilHolds(() => client.Call("XRANGE", "__feed__:users:0", "-", "+").Items.Select(Describe).ShouldBe(

@@ -88,7 +88,7 @@ internal sealed class SyncState : IResumable
         ulong incarnation)
     {
         var state = new SyncState(store, durability, partitionCount, new LogRun(incarnation, report.EndOffset));
-        bool known = state.TryLoad(disk, out Durability previous, out ulong? writer, out bool[]? inSync);
+        bool known = state.TryLoad(disk, report, out Durability previous, out ulong? writer, out bool[]? inSync);
         bool proved = (report.LogProvedComplete && (report.CleanStop || previous == Durability.Always))
             || (writer is { } run && report.HasAllWritesOf(run));
         if (known && proved)
@@ -167,9 +167,13 @@ internal sealed class SyncState : IResumable
 
     public static RecordKey Key => new(KeyspaceSettings.LocalId, 0, RecordName);
 
-    /// <summary>Reads the record. <c>writer</c> is the incarnation of the run that wrote it, if known.</summary>
+    /// <summary>
+    /// Reads the record. <c>writer</c> is the incarnation of the run that wrote it, or null if a later run has opened
+    /// the log. That run's records could reach the writer's mark although the writer's last records are lost.
+    /// </summary>
     private bool TryLoad(
-        IDisk disk, out Durability durability, out ulong? writer, [NotNullWhen(true)] out bool[]? inSync)
+        IDisk disk, RecoveryReport report, out Durability durability, out ulong? writer,
+        [NotNullWhen(true)] out bool[]? inSync)
     {
         durability = default;
         writer = null;
@@ -189,7 +193,7 @@ internal sealed class SyncState : IResumable
         bool wasAdvertised = format == FormatVersion && row.ReadByte() != 0;
         if (!row.IsFullyRead || runs.Length > LogRuns.CountMax || format is not (FormatVersion or FormatWithoutRuns))
             return false;
-        writer = runs is [.., LogRun newest] ? newest.Incarnation : null;
+        writer = runs is [.., LogRun newest] && record.EndOffset > report.PreviousRunOffset ? newest.Incarnation : null;
         inSync = new bool[Flags.Length];
         for (int i = 0; i < inSync.Length; i++)
             inSync[i] = (bits[i / 8] & 1 << i % 8) != 0;
