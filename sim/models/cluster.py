@@ -92,6 +92,8 @@ class Cluster:
             replica.in_sync &= clean
             replica.floor = max(each.floor for each in node.replicas.values())  # the log holds one bound for all keys
             replica.unexpired = ZERO
+            replica.replaced = set()
+            replica.forgotten = replica.row.version
             if not node.follows(Rule.DURABLE):
                 replica.lock = None
             node.spawn(watch_lock(node, key))

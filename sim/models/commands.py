@@ -1,6 +1,7 @@
 """The single-key operations that batches must coexist with: quorum reads, blind writes and per-key Paxos."""
 from collections.abc import Collection
 
+from .blind_writes import run_set
 from .chains import ChainedProposal
 from .claims import Claim
 from .history import Request
@@ -22,7 +23,7 @@ def newest(readings: Collection[Reading]) -> Reading:
 def write(node: Node, request: Request, base: Row, version: Version) -> Process[None]:
     key = request.steps[0].key
     reply = request.execute({key: base.value})
-    row = Row(version, reply[0], is_blind=request.steps[0].command == "SET", applied=base.applied)
+    row = Row(version, reply[0], applied=base.applied, blind_base=base.blind_base)
     request.attempts += 1
     stores: Round[bool] = Round(node, "store", key, lambda peer: peer.replicas[key].store(row))
     if (yield from granted(stores)):
@@ -43,7 +44,7 @@ def run_command(node: Node, request: Request) -> Process[None]:
         yield from run_update(node, request)
         return
     if command == "SET":
-        yield from write(node, request, Row(), node.new_version())
+        yield from run_set(node, request)
         return
     if command == "GET":
         reads: Round[Reading] = Round(node, "read", key, lambda peer: peer.replicas[key].read())

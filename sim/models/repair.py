@@ -50,5 +50,6 @@ def pull(node: Node, key: str) -> Process[None]:
             replica.floor = max(replica.floor, source.floor)
             replica.promised = max(replica.promised, source.floor)
             replica.merge_records(source.record_promised, source.record_accepted)
+        replica.forgotten = max(replica.forgotten, replica.row.version)
         replica.unaccepted = replica.row if replica.row.version < replica.promised else None
         replica.in_sync = True

@@ -30,6 +30,7 @@ class Row(NamedTuple):
     receipt: Receipt = Receipt()
     is_blind: bool = False  # written by SET, which does not read
     applied: tuple[tuple[int, int], ...] = ()  # the request IDs of the updates that made the value, and their replies
+    blind_base: Version = ZERO  # the last blind SET that the value is built on
 
 
 class Reading(NamedTuple):
@@ -86,6 +87,8 @@ class Replica:
         self.follows = settings.follows
         self.in_sync = in_sync
         self.row = Row()
+        self.replaced: set[Version] = set()  # the blind SETs under earlier rows; kept only in memory
+        self.forgotten = ZERO  # blind SETs up to this version may be missing from that set
         self.unaccepted: Row | None = None
         self.lock: Batch | None = None
         self.is_origin_removed = False  # only for a request record
@@ -100,6 +103,7 @@ class Replica:
         """A copy of the state that the log holds."""
         result = copy(self)
         result.holds = set()
+        result.replaced = set()
         result.record_promised = copy(self.record_promised)
         result.record_accepted = copy(self.record_accepted)
         return result
@@ -130,8 +134,13 @@ class Replica:
             promised = self.floor
         if row.version < max(self.row.version, promised, *self.holds):
             return Refusal()
-        self.row = row
+        self.replace(row)
         return True
+
+    def replace(self, row: Row) -> None:
+        if self.reading().is_accepted and self.in_sync:
+            self.replaced.add(self.row.blind_base)
+        self.row = row
 
     def promise(self, version: Version, for_hold: bool) -> Reading | Refusal | Blocked:
         if self.lock and self.follows(Rule.PROMISE_WAITS):
@@ -180,7 +189,7 @@ class Replica:
             base, version, value, receipt = batch.entries[self.key]
             if commit and value is not None and (self.follows(Rule.FORCE_APPLY) or version >= self.floor):
                 applied = base.applied if self.follows(Rule.BATCHES_KEEP_IDS) else ()
-                self.row = max(self.row, Row(version, value, receipt, applied=applied))
+                self.replace(max(self.row, Row(version, value, receipt, applied=applied, blind_base=base.blind_base)))
                 for request in batch.writers:
                     request.applied_by.add(batch)
         return True

@@ -2,6 +2,7 @@
 from collections.abc import Callable
 from functools import partial
 
+from .blind_schedules import BLIND_SCHEDULES
 from .cluster import APART, SAME
 from .envelope_schedules import ENVELOPE_SCHEDULES
 from .repair import repair
@@ -359,6 +360,7 @@ SCHEDULES: dict[Rule, Callable[[Rule | None], Stage]] = {
     Rule.EARLY_DURABLE: unsynced_coordinator,
     Rule.EARLY_MAJORITY: single_acceptance,
     Rule.EARLY_STALE: wiped_early_acceptor,
+    **BLIND_SCHEDULES,
     **ENVELOPE_SCHEDULES,
     **RETRY_SCHEDULES,
     **SITE_SCHEDULES,

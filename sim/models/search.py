@@ -22,7 +22,8 @@ class RandomHistory(Network):
             early_commit=choice([True, True, False]), aborts_before_holds=choice([0, 2, 3]),
             round_ticks=choice([10, 30]), recovery_ticks=choice([2, 8, 25]), lease_ticks=choice([8, 30]),
             syncs=choice([True, False]), shares_records=choice([True, False]), stall_ticks=choice([3, 10, 40]),
-            record_ticks=choice([5, 30, 200]), sites=seed % 3 == 0, retries=seed % 6 == 4)
+            record_ticks=choice([5, 30, 200]), sites=seed % 3 == 0, retries=seed % 6 == 4,
+            retries_sets=seed % 2 == 1)
         self.envelopes = 0 if policy is Policy.FORWARDING else choice([0, 0.5, 1])  # their share of transactions
         self.origins = self.random.sample(range(NODES), 2)  # few, so that request records are reused
         usual = FIVE if settings.sites else SAME

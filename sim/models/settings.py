@@ -68,6 +68,9 @@ class Rule(Enum):
     BATCHES_KEEP_IDS = auto()
     WRITE_BACK = auto()
     NEXT_VERSION = auto()
+    REPLACED_SETS = auto()
+    FORGOTTEN_SETS = auto()
+    SILENT_HOLDERS = auto()
 
 
 class Policy(Flag):
@@ -92,6 +95,7 @@ class Settings:
     syncs: bool = False  # `durability always`
     sites: bool = False  # the nodes are in three sites
     retries: bool = False  # every single-key write is an update with a request ID
+    retries_sets: bool = False  # a blind SET that is not acknowledged is retried
     shares_records: bool = False  # a commit record may live in another partition that has the same replicas
     stall_ticks: int = 60  # how long an origin waits for the home, or before it hedges an update
     record_ticks: int = 300  # how long a request record keeps its value
