@@ -51,8 +51,8 @@ public sealed record CommandLine
           --paging            page collections in every run, instead of in seven out of ten
           --no-paging         page them in no run, which is several times faster
           --policies          add a linearizable database and one with siblings; 15 seeds cover all pairs of six fault types
-          --order-writes      check SET and DEL for linearizability too, along with GET, INCR, APPEND, SET NX and
-                              GETDEL; a SET may take effect twice
+          --order-writes      check racing SET, DEL, EXPIRE and PERSIST for linearizability too, along with GET,
+                              INCR, APPEND, SET NX and GETDEL
           --day               instead: run the autoscaler for 24 hours of rising and falling load, with node kills
           --active-active     instead: sites write an active-active database for 10 s, under cuts and node faults
           --failover          instead: lose one of two data centers under load, fail over, and fail back
@@ -192,8 +192,12 @@ public sealed record CommandLine
         if (Shards is { } shards)
             settings = settings with { Shards = shards, HasMixedShards = false };
         if (Ordered == OrderedCommands.All)
+        {
             // A SET that reached its quorum through hints is not visible immediately.
             settings = settings with { Sloppy = false };
+            if (seed % 2 == 1)
+                settings = settings with { OrderedWorkload = settings.OrderedWorkload.WithRacingWrites() };
+        }
         if (Rebalance)
             settings = settings with { Changes = settings.Changes.WithRebalances(), Partitions = 32 };
         if (FullMeshNodesMax is { } meshMax)

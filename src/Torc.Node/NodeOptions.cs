@@ -64,6 +64,9 @@ public sealed record NodeOptions
     /// </summary>
     public int OneRoundBytesMax { get; init; } = 2_048;
 
+    /// <summary>The number of replaced plain writes that a shard remembers, in about 8 bytes each.</summary>
+    public int ReplacedWritesMax { get; init; } = 1 << 19;
+
     /// <summary>
     /// The size from which a row is split into chunks. A row of half the maximum record size is always split.
     /// </summary>

@@ -45,7 +45,7 @@ internal sealed class BoundsChecker(EventQueue queue, IReadOnlyList<SimulatedMac
         static shard => shard.Deadlines(),
         static shard => shard.Tombstones(),
         static shard => shard.CommitRecordSeries(),
-        static shard => shard.Promises() ?? shard.ReplacedRequests(),
+        static shard => shard.Promises() ?? shard.ReplacedRequests() ?? shard.ReplacedWrites(),
         static shard => shard.Chunks(),
         static shard => shard.TreeNodes(),
         static shard => shard.Operations(),

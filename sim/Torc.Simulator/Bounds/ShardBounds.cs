@@ -116,6 +116,8 @@ internal sealed class ShardBounds(SimulatedMachine machine, Shard shard, RunSett
 
     public string? ReplacedRequests() => shard.ReplacedRequests.IsEmpty ? null : "replaced request IDs";
 
+    public string? ReplacedWrites() => shard.ReplacedWrites.IsEmpty ? null : "replaced plain writes";
+
     public string? Operations() => Excess("operations", shard.Operations.Count)
         ?? Excess("forwarded requests", shard.ForwardedInProgress)
         ?? Excess("parked messages", shard.ReplicaRequests.ParkedCount)

@@ -5,10 +5,19 @@ namespace Torc.Simulator.Checkers;
 
 /// <summary>
 /// A sequential model of one key, for the linearizability checker. The state is the key's value, or null if the key
-/// does not exist. TTLs are not modeled.
+/// does not exist. Whether a key has a TTL is part of the state only for the keys of <see cref="WithTtls"/>.
 /// </summary>
 internal static class KeyModel
 {
+    /// <summary>
+    /// The first letter of the keys whose TTLs are too long to end during a run. The replies to PERSIST then show
+    /// whether SET and EXPIRE have taken effect in order.
+    /// </summary>
+    public const char WithTtls = 'v';
+
+    /// <summary>Follows the value in the state of such a key, if it has a TTL.</summary>
+    private const char TtlMark = '*';
+
     /// <summary>Returns the value after an operation, ignoring the operation's recorded reply.</summary>
     public static string? Apply(Operation operation, string? value) => Run(operation, value).Next;
 
@@ -21,7 +30,23 @@ internal static class KeyModel
 
     private static string? AnswerOf(Operation operation) => operation.Kind == OperationKind.Read ? operation.Value : operation.Answer;
 
-    private static (OperationOutcome Outcome, string? Answer, string? Next) Run(Operation operation, string? value)
+    private static (OperationOutcome Outcome, string? Answer, string? Next) Run(Operation operation, string? state)
+    {
+        if (operation.Key[0] != WithTtls)
+            return RunOnValue(operation, state);
+        string? value = state?.TrimEnd(TtlMark);
+        bool hadTtl = value != state, givesTtl = operation.ExpiryMs != 0;
+        bool changesTtl = value is not null && (givesTtl || hadTtl);
+        (OperationOutcome outcome, string? answer, string? next) = operation.Kind == OperationKind.Expire
+            ? (changesTtl ? OperationOutcome.Done : OperationOutcome.NotApplied, null, value)
+            : RunOnValue(operation, value);
+        bool replacesTtl = outcome == OperationOutcome.Done
+            && operation.Kind is OperationKind.Write or OperationKind.WriteIfAbsent or OperationKind.Expire;
+        return (outcome, answer, next is not null && (replacesTtl ? givesTtl : hadTtl) ? next + TtlMark : next);
+    }
+
+    private static (OperationOutcome Outcome, string? Answer, string? Next) RunOnValue(
+        Operation operation, string? value)
     {
         switch (operation.Kind)
         {

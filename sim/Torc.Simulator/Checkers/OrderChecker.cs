@@ -26,6 +26,7 @@ public static class OrderChecker
             .OrderBy(static key => key.Key, StringComparer.Ordinal))
         {
             Operation[] all = [.. key.Concat(key.Where(static write => write.ExpiryMs != 0
+                && write.Key[0] != KeyModel.WithTtls
                 && write.Outcome is not (OperationOutcome.Refused or OperationOutcome.NotApplied)).Select(ExpiryOf))
                 .Concat(key.Where(write => options.MayRepeatWrites && write.Kind == OperationKind.Write)
                     .Select(RepeatOf))
@@ -56,6 +57,7 @@ public static class OrderChecker
             Key = write.Key,
             Kind = write.Kind,
             Value = write.Value,
+            ExpiryMs = write.ExpiryMs,
             InvokedMicros = write.InvokedMicros,
             CompletedMicros = write.CompletedMicros,
             Outcome = write.Outcome,

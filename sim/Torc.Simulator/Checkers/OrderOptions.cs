@@ -14,7 +14,7 @@ public sealed record OrderOptions
     public bool WithPlainWrites { get; init; }
 
     /// <summary>
-    /// Whether a SET may take effect twice before its reply, as it may in a database that is not linearizable.
+    /// Whether a SET may take effect twice before its reply, as it may below cluster level 10.
     /// </summary>
     public bool MayRepeatWrites { get; init; }
 

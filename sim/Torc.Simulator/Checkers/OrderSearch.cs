@@ -255,7 +255,8 @@ internal sealed class OrderSearch
         return found;
     }
 
-    private static bool IsSame(Operation one, Operation other) => one.Kind == other.Kind && one.Value == other.Value;
+    private static bool IsSame(Operation one, Operation other) =>
+        one.Kind == other.Kind && one.Value == other.Value && (one.ExpiryMs == 0) == (other.ExpiryMs == 0);
 
     /// <summary>
     /// Returns whether every operation that must precede the earlier operation must also precede the later one.

@@ -14,7 +14,7 @@ namespace Torc.Simulator.Clients;
 /// <param name="KeyFamily">
 /// The key's first letter: p for plain strings, a for strings that are appended to, and e for strings with TTLs, in
 /// uppercase in the database that is flushed. The keys that are checked for linearizability use x for counters, y for
-/// appends, and s, h, z, l and m for collections.
+/// appends, v for counters with long TTLs, and s, h, z, l and m for collections.
 /// </param>
 /// <param name="KeyIndex">The key's number within its family.</param>
 /// <param name="PaddingLength">The number of padding bytes that follow the operation ID in the value.</param>
@@ -23,7 +23,7 @@ namespace Torc.Simulator.Clients;
 internal readonly record struct OperationPlan(OperationKind Kind, char KeyFamily, int KeyIndex, int PaddingLength, long LifetimeMs, int Choice)
 {
     private const long LifetimeMsMax = 8_000;
-    private const char Counters = 'x';
+    private const long CenturyMs = 100 * 365 * 86_400_000L;
     private const int ChoicesMax = 1_000;
 
     /// <summary>Picks an operation for a client of the database that is flushed. Returns null for a FLUSHDB.</summary>
@@ -37,13 +37,13 @@ internal readonly record struct OperationPlan(OperationKind Kind, char KeyFamily
     {
         char family = options.Families[random.Below(options.Families.Length)];
         OperationKind kind = DrawKind(random, options, family);
-        bool isPersistent = family != 'e' || random.Chance(0.3);
+        bool isPersistent = !HasTtls(family) || random.Chance(0.3);
         var plan = new OperationPlan(
             kind,
             family,
             random.Below(options.Keys),
             random.Below(options.ValueBytesMax),
-            isPersistent ? 0 : random.Between(20, LifetimeMsMax),
+            isPersistent ? 0 : family == KeyModel.WithTtls ? CenturyMs : random.Between(20, LifetimeMsMax),
             CollectionPlan.IsCollection(family) ? random.Below(ChoicesMax) : 0);
         return options.StreamShare > 0 ? plan.MaybeUseStream(random.Fork("stream"), options) : plan;
     }
@@ -59,7 +59,11 @@ internal readonly record struct OperationPlan(OperationKind Kind, char KeyFamily
     /// </summary>
     public string Value(long operationId) => KeyFamily == StreamPlan.Family ? StreamPlan.PickWrite(KeyIndex, Choice, operationId)
         : Kind == OperationKind.ChangeElement ? CollectionPlan.PickWrite(KeyFamily, Choice, operationId)
-        : KeyFamily == Counters ? Tokens.MakeNumber(operationId) : Tokens.Make(operationId, PaddingLength);
+        : IsCounter(KeyFamily) ? Tokens.MakeNumber(operationId) : Tokens.Make(operationId, PaddingLength);
+
+    private static bool IsCounter(char family) => family is 'x' or KeyModel.WithTtls;
+
+    private static bool HasTtls(char family) => family is 'e' or KeyModel.WithTtls;
 
     private static OperationKind DrawKind(SeededRandom random, WorkloadOptions options, char family)
     {
@@ -73,8 +77,8 @@ internal readonly record struct OperationPlan(OperationKind Kind, char KeyFamily
             (OperationKind.Delete, appends ? Math.Min(1, options.DeleteWeight) : options.DeleteWeight),
             (OperationKind.WriteIfAbsent, appends ? 0 : options.WriteIfAbsentWeight),
             (OperationKind.Append, appends ? 3 * options.AppendWeight : family == 'y' ? options.AppendWeight : 0),
-            (OperationKind.Expire, family == 'e' ? options.ExpireWeight : 0),
-            (OperationKind.Increment, family == Counters ? options.AppendWeight : 0),
+            (OperationKind.Expire, HasTtls(family) ? options.ExpireWeight : 0),
+            (OperationKind.Increment, IsCounter(family) ? options.AppendWeight : 0),
             (OperationKind.ReadAndDelete, options.ReadAndDeleteWeight),
         ];
         int total = 0;

@@ -1,4 +1,5 @@
 using Torc.Base;
+using Torc.Simulator.Checkers;
 
 namespace Torc.Simulator.Clients;
 
@@ -107,6 +108,27 @@ public sealed record WorkloadOptions
         };
         long lifeMax = OrderedOperationsMean * drawn.PauseMeanMicros * drawn.Keys * 2 * drawn.Families.Length / (drawn.Clients * (drawn.PipelineMax + 1));
         return drawn with { KeyLifeMicros = Math.Min(drawn.KeyLifeMicros, lifeMax) };
+    }
+
+    /// <summary>Returns an ordered workload in which SETs often race with other commands.</summary>
+    public WorkloadOptions WithRacingWrites()
+    {
+        const int MorePerKey = 3;
+        string families = $"{new string(KeyModel.WithTtls, 5)}y";
+        long lifeMicros = KeyLifeMicros * families.Length / (5 * Families.Length * Keys * MorePerKey);
+        return this with
+        {
+            Clients = Math.Max(Clients, 4),
+            Families = families,
+            StreamShare = 0,
+            Keys = 1,
+            PauseMeanMicros = PauseMeanMicros / MorePerKey,
+            KeyLifeMicros = Math.Max(1, lifeMicros * Clients / Math.Max(Clients, 4)),
+            ReadWeight = 10,
+            WriteWeight = 10,
+            DeleteWeight = 2,
+            AppendWeight = Math.Min(AppendWeight, 4),
+        };
     }
 
     /// <summary>

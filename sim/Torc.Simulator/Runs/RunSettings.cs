@@ -108,6 +108,9 @@ public sealed record RunSettings
     private bool IsLinearizable => !StartsBelowLastRelease
         && (HasPolicies || DataCenters == 1 || (!Levels.IsLocal(ReadLevel) && !Levels.IsLocal(WriteLevel)));
 
+    /// <summary>Whether a SET may take effect twice, because the run begins at an older cluster level.</summary>
+    public bool MayRepeatWrites => !HasPolicies && (IsUpgraded ? OldLevel : LevelMax) < ClusterLevel.RememberedWrites;
+
     /// <summary>The workload that sends transactions.</summary>
     public TransactionWorkload Transactions { get; init; } = TransactionWorkload.None;
 
@@ -391,6 +394,7 @@ public sealed record RunSettings
         WatermarkTimeoutMs = (int)random.Between(8_000, 30_000),
         EditedRowBytesMin = (int)random.Between(32, 1 << 10),
         OneRoundBytesMax = (int)Math.Max(0, random.Fork("one round").Between(-500, 3_000)),
+        ReplacedWritesMax = 1 << (int)random.Fork("replaced writes").Between(6, 20),
         CommitRecordSweepMs = (int)random.Fork("record sweep").Between(200, 4_000),
     };
 

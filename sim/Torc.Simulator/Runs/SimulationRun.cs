@@ -445,7 +445,7 @@ public sealed class SimulationRun
             OrderChecker.Check(_ordered.Operations, new OrderOptions
             {
                 WithPlainWrites = _plan.Settings.Ordered == OrderedCommands.All,
-                MayRepeatWrites = !_plan.Settings.HasPolicies,
+                MayRepeatWrites = _plan.Settings.MayRepeatWrites,
                 CheckUntilMicros = IntactUntil,
             }),
             _transactions.Check(_transactionChecker),

@@ -115,8 +115,8 @@ internal sealed class TransactionClient
     /// <summary>Sends one plan, or a pipeline of plans that have one request each.</summary>
     private void Run(TransactionPlan[] plans, Action<Operation> answered)
     {
-        // A superseded SET is sent again with a new timestamp, so it can take effect twice before it is answered.
-        Operation? firstAttempt = plans is [{ IsBlindWrite: true } write] ? Record(write) : null;
+        Operation? firstAttempt =
+            _workload.MayRepeatWrites && plans is [{ IsBlindWrite: true } write] ? Record(write) : null;
         Operation[] operations = Array.ConvertAll(plans, Record);
         _caller.Call([.. plans.SelectMany(static plan => plan.ToRequests())], TimeoutMicros, replies =>
         {

@@ -49,6 +49,7 @@ internal sealed class TransactionClients
     private static TransactionWorkload WorkloadOf(RunSettings settings) => settings.Transactions with
     {
         HasBlindWrites = settings.Transactions.HasBlindWrites && !settings.Sloppy,
+        MayRepeatWrites = settings.MayRepeatWrites,
         MsetForm = settings.LevelMax >= ClusterLevel.AtomicCommits ? TransactionForm.Command : TransactionForm.Multi,
         Groups = settings.LevelMax >= ClusterLevel.AtomicCommits
             ? settings.Transactions.Groups

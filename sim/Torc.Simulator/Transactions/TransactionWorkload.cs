@@ -23,6 +23,9 @@ public sealed record TransactionWorkload
     /// <summary>Whether clients also send SET outside transactions.</summary>
     public bool HasBlindWrites { get; init; } = true;
 
+    /// <summary>Whether such a SET may take effect twice before its reply, as it may below cluster level 10.</summary>
+    public bool MayRepeatWrites { get; init; }
+
     /// <summary>Whether MSET is sent alone or inside MULTI.</summary>
     internal TransactionForm MsetForm { get; init; } = TransactionForm.Command;
 

@@ -4,7 +4,7 @@ public enum WriteDecision
 {
     Waiting,
 
-    /// <summary>Enough in-sync replicas have stored the write, and none reported it as superseded.</summary>
+    /// <summary>Enough in-sync replicas have stored the write.</summary>
     Acknowledged,
 
     /// <summary>
@@ -25,18 +25,24 @@ public enum WriteDecision
 /// </summary>
 /// <remarks>
 /// Replicas that are catching up store the write but do not count, because they may have lost a newer version that the
-/// quorum must detect. The first answer that reports a newer version decides Superseded, because further answers could
-/// only reveal a still higher version, which the next attempt finds anyway. A hint (a write that a fallback node stores
-/// for an unavailable replica) counts only if the caller registers it with <see cref="AwaitHint"/>, and only if too few
-/// replicas can be reached to meet the level. Otherwise a fallback that is faster than a healthy replica would end the
-/// write, and a quorum read could miss it.
+/// quorum must detect. A hint (a write that a fallback node stores for an unavailable replica) counts only if the
+/// caller registers it with <see cref="AwaitHint"/>, and only if too few replicas can be reached to meet the level.
+/// Otherwise a fallback that is faster than a healthy replica would end the write, and a quorum read could miss it.
+/// <para>
+/// The first answer that reports a newer version normally decides Superseded. A plain write waits for the other answers
+/// instead, because it has taken effect if a quorum has stored it, and finding that out later is expensive.
+/// </para>
 /// </remarks>
 public sealed class QuorumWrite
 {
     private QuorumRule _rule;
     private ReplicaSet _all, _answered, _counted, _failed, _refused, _hintsAwaited, _hintsStored;
+    private bool _outlastsRefusals;
 
     public WriteDecision Decision { get; private set; }
+
+    /// <summary>A replica has reported a newer version.</summary>
+    public bool IsContested { get; private set; }
 
     /// <summary>Greatest version that any answer reported.</summary>
     public Version Winner { get; private set; }
@@ -67,10 +73,13 @@ public sealed class QuorumWrite
 
     /// <param name="replicas">Length of the preference list.</param>
     /// <param name="rule">The replicas that must store the write.</param>
-    public void Begin(int replicas, in QuorumRule rule)
+    /// <param name="outlastsRefusals">Whether to wait for a quorum although a replica reports a newer version.</param>
+    public void Begin(int replicas, in QuorumRule rule, bool outlastsRefusals = false)
     {
         Check.That(replicas is > 0 and <= ReplicaSet.ReplicasMax);
         _rule = rule;
+        _outlastsRefusals = outlastsRefusals;
+        IsContested = false;
         _all = ReplicaSet.FirstN(replicas);
         _answered = _counted = _failed = _refused = _hintsAwaited = _hintsStored = Stored = ReplicaSet.Empty;
         Winner = Version.None;
@@ -99,10 +108,7 @@ public sealed class QuorumWrite
             if (inSync)
                 _counted = _counted.With(replica);
         }
-        else if (Decision == WriteDecision.Waiting)
-        {
-            Decision = WriteDecision.Superseded;
-        }
+        IsContested |= !reflected;
         Decide();
     }
 
@@ -131,8 +137,7 @@ public sealed class QuorumWrite
         Winner = Version.Max(Winner, winner);
         if (reflected)
             _hintsStored = _hintsStored.With(replica);
-        else if (Decision == WriteDecision.Waiting)
-            Decision = WriteDecision.Superseded;
+        IsContested |= !reflected;
         Decide();
     }
 
@@ -166,7 +171,9 @@ public sealed class QuorumWrite
     {
         if (Decision != WriteDecision.Waiting)
             return;
-        if (_rule.IsMetBy(_counted.Or(Hinted)))
+        if (IsContested)
+            Decision = DecideContested();
+        else if (_rule.IsMetBy(_counted.Or(Hinted)))
             Decision = WriteDecision.Acknowledged;
         else if (!_rule.IsMetBy(_counted.Or(Outstanding).Or(PossibleHints)))
             Decision = WriteDecision.CannotReach;
@@ -177,4 +184,10 @@ public sealed class QuorumWrite
 
     private ReplicaSet UsableHints(ReplicaSet hints, ReplicaSet reachable) =>
         hints.IsEmpty ? hints : hints.And(_rule.StillUseful(reachable));
+
+    /// <summary>Hints do not count, because the newer version may have been acknowledged first.</summary>
+    private WriteDecision DecideContested() =>
+        !_outlastsRefusals || !_rule.IsMetBy(_counted.Or(Outstanding)) ? WriteDecision.Superseded
+        : _rule.IsMetBy(_counted) ? WriteDecision.Acknowledged
+        : WriteDecision.Waiting;
 }

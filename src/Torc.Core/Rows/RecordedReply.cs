@@ -29,6 +29,18 @@ public static class RecordedReply
     public static ReadOnlySpan<byte> ReplyOf(ReadOnlySpan<byte> recorded) =>
         HasTag(recorded) ? recorded[TagBytes..] : recorded;
 
+    /// <summary>Returns a record with a tag.</summary>
+    public static byte[] Encode(Version attempt, ReadOnlySpan<byte> reply)
+    {
+        using var record = new ByteWriter();
+        WriteTag(record, attempt);
+        record.Write(reply);
+        return record.Written.ToArray();
+    }
+
+    /// <summary>Whether a record has the tag of an attempt.</summary>
+    public static bool IsOf(ReadOnlySpan<byte> recorded, Version attempt) => recorded.StartsWith(Encode(attempt, []));
+
     /// <summary>The timestamp of the attempt's version, or null if the record has no tag.</summary>
     internal static ulong? StampOf(ReadOnlySpan<byte> recorded) =>
         HasTag(recorded) ? BinaryPrimitives.ReadUInt64LittleEndian(recorded[1..]) : null;

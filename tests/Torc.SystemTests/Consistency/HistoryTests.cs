@@ -83,7 +83,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
     {
         int seed = Environment.TickCount;
         var random = new Random(seed);
-        var history = new SharedHistory(withPlainWrites: isLinearizable);
+        var history = new SharedHistory(SharedHistory.AllKinds);
         HistoryClient[] clients = [.. Enumerable.Range(0, ClientsPerNode * cluster.Nodes.Length)
             .Select(number => new HistoryClient(cluster[number % cluster.Nodes.Length], history, seed + number))];
         foreach (HistoryClient client in clients)
@@ -106,7 +106,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
             + $"{faults} faults");
         clients.Select(static client => client.Problem).Where(static problem => problem is not null).ShouldBeEmpty($"seed {seed}");
         answered.ShouldBeGreaterThan(OperationsMin);
-        OrderChecker.Check(all, new OrderOptions { WithPlainWrites = isLinearizable })
+        OrderChecker.Check(all, new OrderOptions { WithPlainWrites = true })
             .Select(static violation => violation.ToString()).ShouldBeEmpty($"seed {seed}");
     }
 

@@ -8,24 +8,19 @@ namespace Torc.SystemTests.Consistency;
 /// A thread-safe record of all clients' operations and replies. The clients contend on a few keys, and move to new keys
 /// before a key's history becomes too long for the linearizability check.
 /// </summary>
-/// <param name="withPlainWrites">Whether to include unconditional SET and DEL.</param>
-internal sealed class SharedHistory(bool withPlainWrites)
+internal sealed class SharedHistory(OperationKind[] kinds, int keysAtOnce = 3, int operationsPerKey = 200)
 {
-    private const int KeysAtOnce = 3;
-    private const int OperationsPerKey = 200;
-
     /// <summary>
-    /// The operation mix. All values consist of digits, so INCR works until APPEND has made a value too long.
+    /// A mix of all operations. All values consist of digits, so INCR works until APPEND has made a value too long.
     /// </summary>
-    private static readonly OperationKind[] Kinds =
+    internal static readonly OperationKind[] AllKinds =
     [
         OperationKind.Read, OperationKind.Read, OperationKind.Read,
         OperationKind.Increment, OperationKind.Increment, OperationKind.Increment,
         OperationKind.Append, OperationKind.WriteIfAbsent, OperationKind.WriteIfAbsent, OperationKind.ReadAndDelete,
+        OperationKind.Write, OperationKind.Write, OperationKind.Delete,
     ];
 
-    private readonly OperationKind[] _kinds =
-        withPlainWrites ? [.. Kinds, OperationKind.Write, OperationKind.Write, OperationKind.Delete] : Kinds;
     private readonly Lock _gate = new();
     private readonly long _start = Stopwatch.GetTimestamp();
     private readonly List<Operation> _operations = [];
@@ -33,6 +28,15 @@ internal sealed class SharedHistory(bool withPlainWrites)
 
     /// <summary>The recorded operations. Read them only after all clients have stopped.</summary>
     internal IReadOnlyList<Operation> Operations => _operations;
+
+    internal int Count
+    {
+        get
+        {
+            lock (_gate)
+                return _operations.Count;
+        }
+    }
 
     internal long NowMicros => (long)Stopwatch.GetElapsedTime(_start).TotalMicroseconds;
 
@@ -42,7 +46,7 @@ internal sealed class SharedHistory(bool withPlainWrites)
     /// <summary>Chooses a connection's next operation, and records its start.</summary>
     internal Operation Begin(int observer, Random random)
     {
-        OperationKind kind = _kinds[random.Next(_kinds.Length)];
+        OperationKind kind = kinds[random.Next(kinds.Length)];
         lock (_gate)
         {
             int id = _operations.Count;
@@ -53,7 +57,7 @@ internal sealed class SharedHistory(bool withPlainWrites)
                 // The linearizability checker infers a key's type from its first letter (h, l, s or z for a
                 // collection), so these string keys must begin with another letter.
                 Key = string.Create(CultureInfo.InvariantCulture,
-                    $"order:{id / (KeysAtOnce * OperationsPerKey)}:{random.Next(KeysAtOnce)}"),
+                    $"order:{id / (keysAtOnce * operationsPerKey)}:{random.Next(keysAtOnce)}"),
                 Kind = kind,
                 InvokedMicros = NowMicros,
                 Value = kind is OperationKind.Append or OperationKind.WriteIfAbsent or OperationKind.Write

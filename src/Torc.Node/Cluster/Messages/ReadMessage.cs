@@ -1,3 +1,4 @@
+using Torc.Core.Replication;
 using Torc.Core.Rows;
 
 namespace Torc.Node.Cluster.Messages;
@@ -35,17 +36,18 @@ public readonly record struct RequesterWatermarks(ulong Watermark, ulong Proven)
 
 /// <summary>
 /// Asks one replica for a row or its digest: <c>operation u64 | keyspace u8 | flags u8 | key blob | GC watermark u64 |
-/// proven watermark u64</c>. The answer is a <see cref="ReadReply"/>.
+/// proven watermark u64 | outcome since 16</c>. The answer is a <see cref="ReadReply"/>.
 /// </summary>
 /// <remarks>
 /// Flag 1 asks for the row. From cluster level 5 on, flag 2 says that the sender reports its tombstone GC watermarks,
 /// and flag 4 that they follow the key; otherwise they are 0. Flag 8 (<see cref="ChecksFlush"/>) and, from level 9 on,
-/// flag 16 (<see cref="IsRetry"/>) occur only within a <see cref="PromiseMessage"/>.
+/// flag 16 (<see cref="IsRetry"/>) occur only within a <see cref="PromiseMessage"/>. So do, from level 10 on, flag 32,
+/// without which <see cref="OutcomeSince"/> is omitted, and flag 64 (<see cref="IsStarving"/>).
 /// </remarks>
 public readonly ref struct ReadMessage
 {
     private const byte WantsDataFlag = 1, ReportsWatermarksFlag = 2, HasWatermarksFlag = 4, ChecksFlushFlag = 8,
-        IsRetryFlag = 16;
+        IsRetryFlag = 16, ChecksOutcomeFlag = 32, IsStarvingFlag = 64;
 
     public ulong Operation { get; private init; }
 
@@ -68,6 +70,15 @@ public readonly ref struct ReadMessage
     /// <summary>Set if this read precedes an update whose first attempt may have been applied.</summary>
     public bool IsRetry { get; private init; }
 
+    /// <summary>Set if the update has been preempted so often that the replica should pause its plain writes.</summary>
+    public bool IsStarving { get; private init; }
+
+    /// <summary>
+    /// Set if the sender wants to know whether the replica has ever had an attempt of the request. It is the version of
+    /// a plain write, and otherwise lies before the request's start.
+    /// </summary>
+    public Version OutcomeSince { get; private init; }
+
     public static void Write(
         PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key,
         RequesterWatermarks? watermarks = null)
@@ -79,18 +90,23 @@ public readonly ref struct ReadMessage
     /// <summary>Writes only the body, for embedding in another message.</summary>
     public static void WriteBody(
         ByteWriter body, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key,
-        RequesterWatermarks? watermarks = null, bool checksFlush = false, bool isRetry = false)
+        RequesterWatermarks? watermarks = null, bool checksFlush = false, bool isRetry = false,
+        Version outcomeSince = default, bool isStarving = false)
     {
         body.WriteUInt64(operation);
         body.WriteByte(keyspace);
         body.WriteByte((byte)((wantsData ? WantsDataFlag : 0) | (watermarks is null ? 0 : ReportsWatermarksFlag)
             | (watermarks?.Proven > 0 ? HasWatermarksFlag : 0) | (checksFlush ? ChecksFlushFlag : 0)
-            | (isRetry ? IsRetryFlag : 0)));
+            | (isRetry ? IsRetryFlag : 0) | (outcomeSince.IsNone ? 0 : ChecksOutcomeFlag)
+            | (isStarving ? IsStarvingFlag : 0)));
         body.WriteBlob(key);
-        if (watermarks is not { Proven: > 0 } reported)
-            return;
-        body.WriteUInt64(reported.Watermark);
-        body.WriteUInt64(reported.Proven);
+        if (watermarks is { Proven: > 0 } reported)
+        {
+            body.WriteUInt64(reported.Watermark);
+            body.WriteUInt64(reported.Proven);
+        }
+        if (!outcomeSince.IsNone)
+            body.WriteVersion(outcomeSince);
     }
 
     /// <summary>Reads only the keyspace and the key. Returns false if the message is malformed.</summary>
@@ -114,10 +130,12 @@ public readonly ref struct ReadMessage
             WantsData = (flags & WantsDataFlag) != 0,
             ChecksFlush = (flags & ChecksFlushFlag) != 0,
             IsRetry = (flags & IsRetryFlag) != 0,
+            IsStarving = (flags & IsStarvingFlag) != 0,
             Key = reader.ReadBlob(),
             Watermarks = (flags & HasWatermarksFlag) != 0
                 ? new RequesterWatermarks(reader.ReadUInt64(), reader.ReadUInt64())
                 : (flags & ReportsWatermarksFlag) != 0 ? default(RequesterWatermarks) : null,
+            OutcomeSince = (flags & ChecksOutcomeFlag) != 0 ? reader.ReadVersion() : Version.None,
         };
         return reader.IsFullyRead;
     }
@@ -125,7 +143,8 @@ public readonly ref struct ReadMessage
 
 /// <summary>
 /// A replica's reply to a read: <c>operation u64 | status u8 | in sync u8 | has data u8 | digest u64 | version 16 | row
-/// blob</c>. An absent row has digest 0 and no version.
+/// blob</c>. An absent row has digest 0 and no version. The reply to a <see cref="ReadMessage.OutcomeSince"/> has
+/// <see cref="AbsentReplicas"/> in place of the digest, and a version only if <see cref="IsInRow"/>.
 /// </summary>
 public readonly ref struct ReadReply
 {
@@ -150,6 +169,12 @@ public readonly ref struct ReadReply
     /// <see cref="RecordedReply"/>.
     /// </summary>
     public ReadOnlySpan<byte> Answer { get; private init; }
+
+    /// <summary>The replicas that are down or stalled, and were silent since the request began.</summary>
+    public ReplicaSet AbsentReplicas => new(Status == ReadStatus.AlreadyApplied ? (ushort)Digest : default);
+
+    /// <summary>Whether the sender's current row still includes the attempt.</summary>
+    public bool IsInRow => Status == ReadStatus.AlreadyApplied && !MaxVersion.IsNone;
 
     /// <summary>The row when <see cref="HasData"/>; absent otherwise.</summary>
     public RowView Row { get; private init; }
@@ -181,11 +206,13 @@ public readonly ref struct ReadReply
         to.End();
     }
 
-    public static void WriteAlreadyApplied(PeerBuffer to, ushort partition, ulong operation, ReadOnlySpan<byte> answer)
+    public static void WriteAlreadyApplied(
+        PeerBuffer to, ushort partition, ulong operation, ReadOnlySpan<byte> answer, ReplicaSet absent = default,
+        Version includingRow = default)
     {
         ByteWriter body = Header(to, partition, operation, ReadStatus.AlreadyApplied, isInSync: true, withData: false);
-        body.WriteUInt64(0);
-        body.WriteVersion(Version.None);
+        body.WriteUInt64(absent.Bits);
+        body.WriteVersion(includingRow);
         body.WriteBlob(answer);
         to.End();
     }

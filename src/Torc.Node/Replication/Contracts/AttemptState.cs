@@ -1,4 +1,25 @@
+using Torc.Core.Rows;
+
 namespace Torc.Node.Replication.Contracts;
+
+/// <summary>Why another node has sent an update to this one.</summary>
+internal enum ForwardPurpose
+{
+    /// <summary>This node is the update's coordinator, or the update was not forwarded.</summary>
+    Ordinary,
+
+    /// <summary>
+    /// The sender chose this node over the key's usual, more distant coordinator only for a single-round-trip commit.
+    /// If that is not possible, this node must refuse the command.
+    /// </summary>
+    Offer,
+
+    /// <summary>
+    /// The request is a hedge, a duplicate of a write whose coordinator has stalled
+    /// (<see cref="Routing.HedgedWrites"/>). It becomes ordinary when it writes.
+    /// </summary>
+    UnwrittenHedge,
+}
 
 /// <summary>
 /// The state that a read-modify-write carries from one attempt to the next. It is separate from <see cref="Request"/>
@@ -6,29 +27,13 @@ namespace Torc.Node.Replication.Contracts;
 /// </summary>
 internal sealed class AttemptState
 {
-    /// <summary>
-    /// For a plain write that is retried as a read-modify-write, the version that it had when a newer write superseded
-    /// it.
-    /// </summary>
-    public Version SupersededVersion { get; set; }
-
-    /// <summary>
-    /// Whether this node also issued the superseding write's timestamp. That write then really came later, and did not
-    /// just win through clock skew.
-    /// </summary>
-    public bool IsSupersededLocally { get; set; }
-
-    /// <summary>The reply that the client gets once the superseded write has taken effect.</summary>
-    public byte[] SupersededReply { get; set; } = [];
+    // The replies of this node's attempts that the row does not record, with the attempts' versions.
+    private List<(Version Attempt, byte[] Reply)>? _keptReplies;
 
     /// <summary>An earlier attempt may already have applied the write.</summary>
     public bool MayBeApplied { get; set; }
 
-    /// <summary>
-    /// The request is a hedge, a duplicate of a write whose coordinator has stalled
-    /// (<see cref="Routing.HedgedWrites"/>), and has written nothing yet.
-    /// </summary>
-    public bool IsUnwrittenHedge { get; set; }
+    public ForwardPurpose Purpose { get; set; }
 
     /// <summary>
     /// The number under which this node tracks the request as in progress, or 0 if it is not tracked.
@@ -63,12 +68,6 @@ internal sealed class AttemptState
     /// </summary>
     public bool HasTriedOneRound { get; set; }
 
-    /// <summary>
-    /// The sender chose this node over the key's usual, more distant coordinator only for a single-round-trip commit.
-    /// If that is not possible, this node must refuse the command.
-    /// </summary>
-    public bool IsOneRoundOnly { get; set; }
-
     /// <summary>A failed or stalled coordinator may have applied the connection's next write of the key.</summary>
     public bool MayBeOvertaken { get; set; }
 
@@ -90,17 +89,30 @@ internal sealed class AttemptState
     /// </summary>
     public IShardWork? Work { get; set; }
 
+    /// <summary>Keeps the reply of an attempt that is in doubt, if it is a plain write or its reply is long.</summary>
+    public void KeepReply(Version attempt, ReadOnlySpan<byte> reply) =>
+        (_keptReplies ??= []).Add((attempt, reply.ToArray()));
+
+    /// <summary>Returns the reply for a <see cref="RecordedReply"/>. It is empty if it is not known.</summary>
+    public ReadOnlySpan<byte> ReplyOf(ReadOnlySpan<byte> recorded)
+    {
+        for (int index = 0; index < _keptReplies?.Count; index++)
+        {
+            if (RecordedReply.IsOf(recorded, _keptReplies[index].Attempt))
+                return _keptReplies[index].Reply;
+        }
+        return RecordedReply.ReplyOf(recorded);
+    }
+
     public void Reset()
     {
-        SupersededVersion = Version.None;
-        SupersededReply = [];
-        IsUnwrittenHedge = false;
+        _keptReplies = null;
+        Purpose = ForwardPurpose.Ordinary;
         HasTriedOneRound = false;
-        IsOneRoundOnly = false;
         MayBeOvertaken = false;
         FirstEpoch = null;
         IsCountedInStatistics = WritesWholeRow = false;
-        MayBeApplied = IsUpgradedToGlobalQuorum = IsSupersededLocally = WasForwarded = false;
+        MayBeApplied = IsUpgradedToGlobalQuorum = WasForwarded = false;
         Work = null;
         FirstUnsettled = InProgressNumber = 0;
         ResentRequests.Clear();

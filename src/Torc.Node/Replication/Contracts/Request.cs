@@ -209,7 +209,9 @@ public sealed class Request
     /// <summary>
     /// Whether this is a hedge (a duplicate sent because a coordinator stalled) that has written nothing yet.
     /// </summary>
-    internal bool IsUnwrittenHedge => _hasAttempt && _attempt!.IsUnwrittenHedge;
+    internal bool IsUnwrittenHedge => Purpose == ForwardPurpose.UnwrittenHedge;
+
+    internal ForwardPurpose Purpose => _hasAttempt ? _attempt!.Purpose : ForwardPurpose.Ordinary;
 
     /// <summary>
     /// Whether the sender began this update with newer replicas of the partition. The update must then wait for that

@@ -15,6 +15,8 @@ namespace Torc.Node.Replication.Paxos;
 /// </summary>
 internal static class AppliedRequests
 {
+    private static ReadOnlySpan<byte> PlainWriteReply => "+OK\r\n"u8;
+
     /// <param name="shard">The coordinator's shard.</param>
     /// <param name="request">The request that is being applied.</param>
     /// <param name="row">The row that the request updates.</param>
@@ -65,7 +67,7 @@ internal static class AppliedRequests
         to.Write(unrecorded.Written);
         unrecorded.Clear();
         shard.InDoubt.RecordUnwrittenRequests(request, to);
-        WriteEntry(shard, request, reply, to);
+        WriteEntry(shard, request, reply, to, TagIfLong(shard, reply, stamp));
         // An active-active database also records which writes this one was built on, to detect conflicts.
         shard.Conflicts.WriteLineage(request, row, stamp, isChange: true, to);
     }
@@ -108,8 +110,22 @@ internal static class AppliedRequests
         if (!isRecorded)
             return;
         Version tag = shard.View.Map!.Level >= ClusterLevel.AttemptTags ? row.MaxVersion : Version.None;
-        RowRequestIds.Write(to, new RowRequestEntry(RequestId.OfWrite(row.BaseVersion), shard.Now.WallMs, "+OK\r\n"u8), tag);
+        var entry = new RowRequestEntry(RequestId.OfWrite(row.BaseVersion), shard.Now.WallMs, PlainWriteReply);
+        RowRequestIds.Write(to, entry, tag);
     }
+
+    /// <summary>The <see cref="RecordedReply"/> that <see cref="WritePlainWrite"/> gives a plain write.</summary>
+    public static byte[] RecordOfPlainWrite(Version written) => RecordedReply.Encode(written, PlainWriteReply);
+
+    /// <summary>
+    /// Returns the tag for a first attempt's reply. A reply that is too long to be recorded needs one, so that its
+    /// coordinator can recognize the attempt (<see cref="AttemptState.KeepReply"/>).
+    /// </summary>
+    public static Version TagIfLong(ShardCore shard, ByteWriter reply, Version attempt) =>
+        reply.Length > ReadModifyWriteOperation.RecordedReplyBytesMax
+        && shard.View.Map!.Level >= ClusterLevel.AttemptTags
+            ? attempt
+            : Version.None;
 
     public static void WriteEntry(
         ShardCore shard, Request request, ByteWriter reply, ByteWriter to, Version attempt = default)

@@ -51,11 +51,6 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     private readonly Stack<KeyRequests> _free = new();
     private readonly Queue<(ulong Key, ulong Number, long UntilMicros)> _resent = new();
 
-    /// <summary>
-    /// The writes, such as SET, that lost to a newer version and were then retried as read-modify-writes.
-    /// </summary>
-    public SupersededWrites Superseded { get; } = new(shard.Options.UpdateLifetimeMs * Instant.MicrosPerMs);
-
     public RequestIdClock Clock { get; } = new(shard.Options.UpdateLifetimeMs);
 
     /// <summary>Whether every attempt of a recorded request has ended, judging by its age alone.</summary>
@@ -272,7 +267,7 @@ internal sealed class InDoubtRequests(ShardForPaxos shard)
     public void OnFailed(Request request)
     {
         if (request is { Session: null, Kind: CommandKind.ReadModifyWrite, RequestId: { IsNone: false, HasTime: true } }
-            and { Attempt: { IsOneRoundOnly: false, IsUnwrittenHedge: false } })
+            and { Purpose: ForwardPurpose.Ordinary })
             _failed.Add(request.DbKeyHash, MarkerOf(request.RequestId), []);
     }
 

@@ -1,7 +1,7 @@
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Rows;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Paxos;
@@ -32,9 +32,8 @@ internal enum CheckedOutcome
 /// may still be running behind a network partition, and may have formed a quorum with other replicas.
 /// </para>
 /// <para>
-/// If the request is itself a SET, it also counts as committed once a quorum has newer SETs, as if they had overwritten
-/// it at once. That holds only if its version was chosen after a quorum read. Otherwise those SETs may have been
-/// acknowledged before the request began, and the request would have to overwrite them.
+/// If the request is itself a plain write, its first attempt has recorded no ID. The replicas then look for its version
+/// too (<see cref="ReplacedWrites"/>).
 /// </para>
 /// </remarks>
 internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
@@ -42,9 +41,11 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     private readonly List<Attempt> _attempts = [];
     private QuorumRule _rule;
     private RequestId _requestId;
-    private Version _plainAttempt;
-    // _unreachable: down since before the request. _overwritten: has a newer plain write.
-    private ReplicaSet _applied, _notApplied, _failed, _unreachable, _overwritten;
+    private Version _since; // see ReadMessage.OutcomeSince
+    private ReplicaSet _applied, _notApplied, _failed;
+    private ReplicaSet _unreachable; // down since before the request
+    private ReplicaSet _absentForPeers; // absent since the request began, for every peer that holds an attempt
+    private ReplicaSet _ignored; // the result relies on their silence
     private bool _isInSomeRow; // some replica's current row still has an attempt
 
     private readonly record struct Attempt(byte[] Recorded, ReplicaSet Holders);
@@ -56,18 +57,51 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     public Version LocalVersion { get; private set; }
 
     /// <summary>The record of the attempt that a quorum had, or null.</summary>
-    public byte[]? CommittedAttempt
+    public byte[]? CommittedAttempt => Committed.Recorded;
+
+    /// <summary>The replicas that had that attempt.</summary>
+    public ReplicaSet CommittedHolders => Committed.Holders;
+
+    /// <summary>Whether any other replica has had an attempt.</summary>
+    public bool HasOtherHolders => !_applied.Without(operation.LocalIndex).IsEmpty;
+
+    /// <summary>
+    /// Whether a replica that the check has ignored has sent a message since. It may then have formed a quorum with a
+    /// replica whose row still had an attempt.
+    /// </summary>
+    public bool HasSilenceEnded
+    {
+        get
+        {
+            foreach (int replica in _isInSomeRow ? _ignored : ReplicaSet.Empty)
+            {
+                if (replica >= operation.Replicas.Length
+                    || !Contacts.IsSilentSince(operation.Replicas[replica], operation.Request.Partition, BeganStamp))
+                    return true;
+            }
+            return false;
+        }
+    }
+
+    private Attempt Committed
     {
         get
         {
             foreach (Attempt attempt in _attempts)
             {
                 if (_rule.IsMetBy(attempt.Holders))
-                    return attempt.Recorded;
+                    return attempt;
             }
-            return null;
+            return default;
         }
     }
+
+    private PeerContacts Contacts => operation.Shard.PeerContacts;
+
+    /// <summary>The ID of a plain write contains no time, so its version is used. It is 0 for a client's ID.</summary>
+    private ulong BeganStamp => _requestId.HasTime ? _requestId.Number : operation.PlainVersion.Stamp;
+
+    private ReplicaSet Undecided => ReplicaSet.FirstN(operation.Replicas.Length).Except(_applied).Except(_notApplied);
 
     /// <summary>
     /// All replicas have answered, and none has an attempt in its current row, from where it could still spread to a
@@ -82,16 +116,13 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     /// <param name="checksFlush">
     /// Whether a replica that was flushed after the request began must report that it cannot know the outcome.
     /// </param>
-    /// <param name="plainAttempt">
-    /// If the request is itself a plain write, the version of its attempt that followed a quorum read; otherwise none.
-    /// </param>
-    public CheckedOutcome Begin(
-        in QuorumRule rule, RequestId requestId, Version stamp, bool checksFlush, Version plainAttempt)
+    public CheckedOutcome Begin(in QuorumRule rule, RequestId requestId, Version stamp, bool checksFlush)
     {
         int local = operation.LocalIndex;
         (_rule, _requestId) = (rule, requestId);
-        _plainAttempt = plainAttempt;
-        _applied = _notApplied = _failed = _unreachable = _overwritten = ReplicaSet.Empty;
+        _since = operation.Map.Level >= ClusterLevel.RememberedWrites ? VersionBeforeStart() : Version.None;
+        _applied = _notApplied = _failed = _unreachable = ReplicaSet.Empty;
+        _absentForPeers = ReplicaSet.FirstN(operation.Replicas.Length);
         _attempts.Clear();
         _isInSomeRow = false;
         Promise = stamp;
@@ -106,13 +137,26 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
                 PromiseMessage.Write(
                     operation.Shard.Outbox.Immediate(node), operation.Request.Partition, operation.Id,
                     operation.Request.Keyspace, wantsData: true,
-                    operation.Request.Key, stamp, requestId, checksFlush, isRetry: operation.ReportsRetry);
+                    operation.Request.Key, stamp, requestId, checksFlush, isRetry: operation.ReportsRetry,
+                    outcomeSince: _since, isStarving: operation.IsStarving);
             else if (requestId.HasTime && operation.Shard.Hints.IsDownSince(node, BeganMicros(requestId)))
                 _unreachable = _unreachable.With(replica);
             else
                 _failed = _failed.With(replica);
         }
         return Decide();
+    }
+
+    /// <summary>
+    /// Returns a version that the clock of a replica has reached when it stores any attempt. An update can write below
+    /// its ID (<see cref="LastWriter"/>), and its ID may come from a clock that is ahead.
+    /// </summary>
+    private Version VersionBeforeStart()
+    {
+        ulong skew = (2 * (ulong)operation.Shard.Options.ClockSkewMsMax) << Version.CounterBits;
+        return _requestId.HasTime && _requestId.Number > skew
+            ? new Version(_requestId.Number - skew, 0)
+            : operation.PlainVersion;
     }
 
     /// <summary>
@@ -132,10 +176,19 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     public CheckedOutcome OnReply(ushort from, in ReadReply reply)
     {
         int replica = operation.Replicas.IndexOf(from);
-        if (replica >= 0)
-            Count(replica, reply.Answer, reply.Status == ReadStatus.Answered, reply.Row);
-        if (replica >= 0 && reply is { Status: ReadStatus.Answered, IsInSync: true } && IsNewerPlainWrite(reply.Row))
-            _overwritten = _overwritten.With(replica);
+        if (replica < 0)
+            return Decide();
+        Count(replica, reply.Answer, reply.Status == ReadStatus.Answered, reply.Row);
+        if (_applied.Contains(replica))
+            _absentForPeers = _absentForPeers.And(reply.AbsentReplicas);
+        _isInSomeRow |= reply.IsInRow;
+        return Decide();
+    }
+
+    public CheckedOutcome OnTick()
+    {
+        foreach (int replica in Undecided.Except(_failed).Except(_unreachable).Without(operation.LocalIndex))
+            operation.Shard.Stalls.Watch(operation.Replicas[replica]);
         return Decide();
     }
 
@@ -151,25 +204,24 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         _failed = _failed.Without(local);
         for (int i = 0; i < _attempts.Count; i++)
             _attempts[i] = _attempts[i] with { Holders = _attempts[i].Holders.Without(local) };
-        if (!shard.ReplacedRequests.TryFind(operation.RecordKey, row, _requestId, out byte[] remembered))
-            Count(local, remembered: default, found is FindOutcome.Found or FindOutcome.NotFound, row);
-        else if (remembered.Length == 0 && ArchivedRequestIds.IsClientRequest(_requestId))
-            _failed = _failed.With(local); // the ID was archived before its row was replaced
+        bool isRead = found is FindOutcome.Found or FindOutcome.NotFound;
+        if (shard.ReplacedRequests.TryFind(operation.RecordKey, row, _requestId, out byte[] remembered))
+        {
+            if (remembered.Length == 0 && ArchivedRequestIds.IsClientRequest(_requestId))
+                _failed = _failed.With(local); // the ID was archived before its row was replaced
+            else
+                AddHolder(local, remembered);
+        }
+        else if (isRead && !operation.PlainVersion.IsNone
+            && shard.ReplicaRequests.TryFindAttempt(operation.RecordKey, _requestId, _since, row, out remembered))
+        {
+            Count(local, remembered, isRead: false, row);
+        }
         else
-            AddHolder(local, remembered);
-        if (found == FindOutcome.Found && operation.MayCoordinate && IsNewerPlainWrite(row))
-            _overwritten = _overwritten.With(local);
+        {
+            Count(local, remembered: default, isRead, row);
+        }
     }
-
-    /// <summary>
-    /// Whether the row comes from a SET that is newer than this request's attempt. A tombstone does not count, because
-    /// it may be the expired result of a command such as INCR, which did read the old value.
-    /// </summary>
-    private bool IsNewerPlainWrite(in RowView row) => !_plainAttempt.IsNone && row.MaxVersion > _plainAttempt
-        && row.IsSingleVersion && OverlookedWrites.IsPlainSet(row);
-
-    private bool IsOverwritten =>
-        _rule.IsMetBy(_overwritten) && operation.RuleOf(operation.Request.WriteLevel).IsMetBy(_overwritten);
 
     /// <summary>A replica that has only an archived ID counts as failed, because it may have had any attempt.</summary>
     private void Count(int replica, ReadOnlySpan<byte> remembered, bool isRead, in RowView row)
@@ -205,12 +257,13 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         return Decide();
     }
 
-    public CheckedOutcome Decide()
+    private CheckedOutcome Decide()
     {
         CountLocal();
-        if (CommittedAttempt is not null || IsOverwritten)
+        if (CommittedAttempt is not null)
             return CheckedOutcome.Committed;
-        ReplicaSet undecided = ReplicaSet.FirstN(operation.Replicas.Length).Except(_applied).Except(_notApplied);
+        ReplicaSet undecided = Undecided;
+        _ignored = ReplicaSet.Empty;
         bool mayBeCommitted = MayBeCommitted(ReplicaSet.Empty, undecided); // an attempt that nobody has reported
         foreach (Attempt attempt in _attempts)
             mayBeCommitted |= MayBeCommitted(attempt.Holders, undecided);
@@ -219,23 +272,37 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
             : CheckedOutcome.Waiting;
     }
 
-    private bool MayBeCommitted(ReplicaSet holders, ReplicaSet undecided) =>
-        MayBeQuorum(holders.Or(undecided.Except(_unreachable))) && !IsOnlyHereAndOnStalled(holders, undecided);
+    private bool MayBeCommitted(ReplicaSet holders, ReplicaSet undecided)
+    {
+        if (!MayBeQuorum(holders.Or(undecided.Except(_unreachable))))
+            return false;
+        if (!AreCutOffFrom(holders, undecided))
+            return true;
+        _ignored = undecided.Except(_unreachable);
+        return false;
+    }
 
     /// <summary>
-    /// Whether an attempt could have reached a quorum only on this node together with replicas that stopped responding
-    /// (stalled) before the request began. They have not communicated since, so no such attempt was committed.
+    /// Whether the replicas that have not answered have not communicated with an attempt's holders since before the
+    /// request began. No quorum of both kinds can then have acknowledged or read that attempt.
     /// </summary>
-    private bool IsOnlyHereAndOnStalled(ReplicaSet holders, ReplicaSet undecided)
+    private bool AreCutOffFrom(ReplicaSet holders, ReplicaSet undecided)
     {
-        ReplicaSet stalled = ReplicaSet.Empty;
-        foreach (int replica in undecided)
+        bool isOnlyHere = holders.Without(operation.LocalIndex).IsEmpty;
+        if (_rule.IsMetBy(undecided) || !(isOnlyHere || undecided.Except(_absentForPeers).IsEmpty))
+            return false;
+        foreach (int replica in undecided.Except(_unreachable))
         {
-            if (operation.Shard.PeerContacts.HasStalledSinceBefore(operation.Replicas[replica], operation.Request))
-                stalled = stalled.With(replica);
+            ushort node = operation.Replicas[replica];
+            // A plain write began on this shard, and has already waited for its answers. An update may have begun
+            // before this process did, or on a node whose clock is ahead.
+            bool isComparable =
+                !operation.PlainVersion.IsNone || (operation.Shard.View.IsStalled(node) && Contacts.HasHeardFrom(node));
+            if (!isComparable || replica == operation.LocalIndex
+                || !Contacts.IsSilentSince(node, operation.Request.Partition, BeganStamp))
+                return false;
         }
-        bool isOnlyHere = holders.Or(undecided).Except(stalled).Without(operation.LocalIndex).IsEmpty;
-        return isOnlyHere && !_rule.IsMetBy(stalled);
+        return true;
     }
 
     private bool MayBeQuorum(ReplicaSet holders) =>

@@ -14,8 +14,8 @@
 // smallest version above its previous one, which leaves no room for another node's version, and replicas accept that
 // only if they have nothing newer. Commands that queue up in the meantime share the next round trip (BatchedUpdates).
 //
-// A plain write does not read first. If it is superseded, it continues here (SupersededWriteOperation), because the
-// superseding command may have been built on it and recorded its ID.
+// A plain write does not read first. If it is superseded, it continues here (SupersededWriteOperation), because it may
+// have taken effect nevertheless.
 //
 // A command that changes nothing, such as SET NX on an existing key, is answered at once if all replicas that were
 // asked have the same row. Otherwise a write may be incomplete, so the command first writes back the row that it read.
@@ -43,13 +43,16 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>After this many attempts in a row, the operation waits for the next tick.</summary>
     private const int AttemptsAtOnceMax = 2;
 
+    /// <summary>An ordinary race needs fewer attempts.</summary>
+    private const int StarvingAttemptsMin = 6;
+
     /// <summary>
     /// The round trips that a competing coordinator (a rival) needs to get its promises, fetch a newer row and write.
     /// </summary>
     private const int RivalRoundTrips = 3;
 
     /// <summary>
-    /// Longer replies are not recorded in the row, so a retry of such a command cannot return its result.
+    /// Longer replies are not recorded in the row, so only the node that ran the command can return its result.
     /// </summary>
     internal const int RecordedReplyBytesMax = 4096;
 
@@ -61,6 +64,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private LargeEdit? _edit; // the change, if it is an edit of a large row
     private PageFaultException? _fault; // the page fault from the handler's last run, if any
     private Version _promise;
+    private Version _replyVersion; // of the attempt whose reply is in Reply, or none
     private bool _maySkipRead;
     private bool _hasCheckedOutcome;
     private bool _isTtlRefused; // by the latest run of the handler
@@ -80,7 +84,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         /// <summary>None was committed below the version that replicas promised to the outcome check.</summary>
         NoneBelowCheck,
 
-        /// <summary>None was committed, and none can be.</summary>
+        /// <summary>No attempt that this operation does not know of was committed, and none can be.</summary>
         None,
     }
 
@@ -111,12 +115,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>If not, only the quorum read can find updates that the other replicas have committed.</summary>
     private bool IsAcknowledgedByMajority => Levels.Required(Request.WriteLevel, Replicas.Length) > Replicas.Length / 2;
 
+    public override bool IsStarving => _attempts >= StarvingAttemptsMin && Map.Level >= ClusterLevel.RememberedWrites;
+
     private bool IsRead => Request.Kind == CommandKind.Read;
 
     /// <summary>
     /// Whether this is a SET that runs here only to get a request ID, which makes it safe to resend. Like INCR it
-    /// writes whatever the old value is, so it may skip the quorum read. The retry of a superseded SET may not, because
-    /// <see cref="OutcomeCheck"/> assumes that its version was chosen after such a read.
+    /// writes whatever the old value is, so it may skip the quorum read.
     /// </summary>
     private bool IsUnconditionalSet =>
         Request.Kind == CommandKind.ReadModifyWrite && Request.Spec.IsPlainSet(Request.Arguments);
@@ -140,6 +145,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     /// <summary>Whether promise requests set <see cref="ReadMessage.IsRetry"/>.</summary>
     internal bool ReportsRetry => MayBeApplied && !IsRead && Map.Level >= ClusterLevel.RetryEpochs;
+
+    /// <summary>If the request began as a plain write, the version that it was sent with; otherwise none.</summary>
+    internal virtual Version PlainVersion => Version.None;
 
     protected override bool HasStartedHere => Phase == UpdatePhase.Batched;
 
@@ -165,6 +173,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _isUnrecorded = false;
         _batch.Clear();
         _edit = null;
+        _replyVersion = Version.None;
         _maySkipRead = true;
         _yieldsUntilMicros = 0;
         _attempts = 0;
@@ -224,7 +233,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     public override void OnTick()
     {
         if (Phase == UpdatePhase.CheckingOutcome)
-            OnOutcomeChecked(_outcomeCheck.Decide());
+            OnOutcomeChecked(_outcomeCheck.OnTick());
         else
             base.OnTick();
     }
@@ -233,8 +242,10 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     {
         if (row.MaxVersion >= _promise)
             RetryAbove(row.MaxVersion);
-        else if (IsReplacedBy(row))
-            AnswerUnknown(ReplacedReason);
+        else if (_earlier == EarlierOutcome.NoneBelowCheck && _outcomeCheck.HasSilenceEnded)
+            RetryAbove(_promise); // without the check's promise, its result no longer counts
+        else if (!IsKnownUncommitted && MayHaveLostAttempt(row))
+            CheckOutcome();
         else if (WouldRewriteRemoteRow(row))
             Wait();
         else if (Shard.Chunks.NeedsLoad(Request, row))
@@ -300,8 +311,18 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             RewriteMarks.Write(_requestIds, stamp, RewriteMarks.LastChangeOf(row));
     }
 
-    /// <summary>Whether a later write from this node has replaced this one, which must then not be repeated.</summary>
-    protected virtual bool IsReplacedBy(in RowView row) => false;
+    /// <summary>Finds the <see cref="RecordedReply"/> of an attempt that the row includes.</summary>
+    protected virtual bool TryFindAttempt(scoped in RowView row, out ReadOnlySpan<byte> recorded) =>
+        AppliedRequests.TryFind(row.RequestIds, Request.RequestId, out recorded);
+
+    /// <summary>Whether the row may have replaced an attempt that the quorum read does not report.</summary>
+    protected virtual bool MayHaveLostAttempt(in RowView row) => false;
+
+    /// <summary>Whether an attempt may have had a quorum of earlier replicas, although the check found none.</summary>
+    protected virtual bool MayHaveMissedQuorum(bool hasOtherHolders) => false;
+
+    /// <summary>Whether to write the row back before answering for an attempt that the check found committed.</summary>
+    protected virtual bool TryContinueAfterCommit(byte[] recorded, bool isLevelMet) => false;
 
     /// <summary>Called with the merged row of a quorum that has promised this timestamp.</summary>
     protected virtual void OnReady(in RowView row, Version stamp)
@@ -323,21 +344,19 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     public override void OnAlreadyApplied(ReadOnlySpan<byte> answer)
     {
-        Reply.Clear();
-        Reply.Write(RecordedReply.ReplyOf(answer));
-        if (Reply.Length == 0)
-        {
+        if (Request.Attempt.ReplyOf(answer).IsEmpty)
             AnswerResultLost();
-            return;
-        }
+        else
+            CheckOutcome();
+    }
+
+    private void CheckOutcome()
+    {
         Register();
         AbandonAttempt();
         Phase = UpdatePhase.CheckingOutcome;
         Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView row, out _);
-        Version promise = NewBallot(row);
-        Version plainAttempt = Request.Kind == CommandKind.Write && WasSent ? Stamp : Version.None;
-        QuorumRule quorum = RuleOf(QuorumLevel);
-        OnOutcomeChecked(_outcomeCheck.Begin(quorum, Request.RequestId, promise, ChecksFlush, plainAttempt));
+        OnOutcomeChecked(_outcomeCheck.Begin(RuleOf(QuorumLevel), Request.RequestId, NewBallot(row), ChecksFlush));
     }
 
     private void OnOutcomeChecked(CheckedOutcome outcome)
@@ -346,30 +365,28 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         Phase = UpdatePhase.Local;
         if (outcome == CheckedOutcome.Committed)
-        {
-            AnswerCheckedAttempt();
-        }
-        else if (outcome == CheckedOutcome.Unknown || WasFlushed) // a flush erases the replicas' request IDs
-        {
+            OnCommitted(_outcomeCheck.CommittedAttempt!);
+        else if (outcome == CheckedOutcome.Unknown || WasFlushed // a flush erases the replicas' request IDs
+            || MayHaveMissedQuorum(_outcomeCheck.HasOtherHolders))
             AnswerResultLost();
-        }
         else
-        {
             RunAfterCheck();
-        }
     }
 
     /// <summary>
     /// Replies with the result of the attempt that the outcome check found committed. That may differ from the attempt
     /// whose recorded reply prompted the check.
     /// </summary>
-    private void AnswerCheckedAttempt()
+    private void OnCommitted(byte[] recorded)
     {
-        if (_outcomeCheck.CommittedAttempt is { } recorded)
+        if (TryContinueAfterCommit(recorded, RuleOf(Request.WriteLevel).IsMetBy(_outcomeCheck.CommittedHolders)))
         {
-            Reply.Clear();
-            Reply.Write(RecordedReply.ReplyOf(recorded));
+            _earlier = EarlierOutcome.None;
+            RetryAbove(Version.None);
+            return;
         }
+        Reply.Clear();
+        Reply.Write(Request.Attempt.ReplyOf(recorded));
         AppliedRequests.ConvertNullReply(Reply, Request.Protocol);
         if (Reply.Length == 0)
             AnswerResultLost();
@@ -488,8 +505,17 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Shard.InDoubt.AssignId(Request);
     }
 
+    /// <summary>Keeps the previous attempt's reply if the row lacks it, because it may be committed.</summary>
+    private void KeepLongReply()
+    {
+        if (!_replyVersion.IsNone && MayBeApplied && Reply.Length > RecordedReplyBytesMax)
+            Request.Attempt.KeepReply(_replyVersion, Reply.Written);
+        _replyVersion = Version.None;
+    }
+
     private void Run(ColdRead? finished)
     {
+        KeepLongReply();
         // Promises expire, which is safe only because no operation continues past its deadline (see Promises).
         bool isLate = IsRegistered && Shard.Now.MonotonicMicros > DeadlineMicros;
         if (isLate || Shard.Locks.Blocks(RecordKey) || Request.NeedsNewerMapThan(Map))
@@ -525,6 +551,11 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             OnAlreadyApplied(answer);
             return;
         }
+        if (!IsKnownUncommitted && Replicas.Length > 1 && MayHaveLostAttempt(row))
+        {
+            CheckOutcome();
+            return;
+        }
         if (Replicas.Length > 1 && _maySkipRead && IsTooRecentForRetry && !IsRead && !MayBeApplied
             && IsAcknowledgedByMajority && LastWriter.MaySkipRead(this, row) && !MayHaveUnrecordedRetry(row))
         {
@@ -555,6 +586,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         ReadPhase.Begin(
             row, RuleOf(ReadLevel), _promise, PromiseRequestId, checksFlush: !IsKnownUncommitted && ChecksFlush,
             ReportsRetry);
+        if (IsStarving && !IsEnded && Phase == UpdatePhase.Reading)
+            ReadPhase.AskRemaining(); // so that all replicas pause their plain writes
     }
 
     /// <summary>
@@ -600,12 +633,12 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     /// <summary>
     /// The version to tag the recorded reply with, so that attempts with equal replies can be told apart. It is none
-    /// for a request's first attempt.
+    /// for a request's first attempt, unless the reply is long.
     /// </summary>
     private Version TagOf(Version stamp) =>
         (MayBeApplied || Request.RequestId.Node == RequestId.ClientSuppliedNode) && Map.Level >= ClusterLevel.AttemptTags
             ? stamp
-            : Version.None;
+            : AppliedRequests.TagIfLong(Shard, Reply, stamp);
 
     /// <summary>Runs the handler on the row, and writes the result.</summary>
     /// <param name="row">The merged row of a quorum, or the row that this node wrote last.</param>
@@ -654,6 +687,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         }
         _expired = default;
+        _replyVersion = isApplied ? Version.None : stamp;
         if (!mustRecord && !isApplied && TryWriteBackExpiry(row, stamp))
             return;
         if (!changes)
@@ -734,9 +768,17 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return true;
         return isApplied
             ? answer.IsEmpty
-            : earlier.IsUndecidableFrom(row, changes) || Shard.InDoubt.IsOvertaken(Request, RecordKey, row)
+            : (!TrustsReplacedRequests && earlier.IsUndecidableFrom(row, changes))
+                || Shard.InDoubt.IsOvertaken(Request, RecordKey, row)
                 || earlier.MayHaveExpiredFrom(row, Shard, isForwarded: Request.Session is null);
     }
+
+    /// <summary>
+    /// Whether a quorum read that reports no earlier attempt proves that none was committed, even if the row has no
+    /// request IDs. Each replica of the quorum has then looked in <see cref="ReplacedRequests"/>, and for a flush.
+    /// </summary>
+    private bool TrustsReplacedRequests =>
+        Map.Level >= ClusterLevel.RememberedWrites && Request.Policy == KeyspacePolicy.Lww && Request.RequestId.HasTime;
 
     /// <summary>
     /// Ends the request if the row may have lost the ID of another attempt, and the replicas that would remember that
@@ -793,8 +835,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _fault = null;
         _isTtlRefused = false;
         _isUnrecorded = false;
-        bool isApplied = AppliedRequests.TryFind(row.RequestIds, Request.RequestId, out answer);
-        answer = RecordedReply.ReplyOf(answer);
+        bool isApplied = TryFindAttempt(row, out answer);
+        answer = isApplied ? Request.Attempt.ReplyOf(answer) : default;
         Reply.Write(answer);
         AppliedRequests.ConvertNullReply(Reply, Request.Protocol);
         return isApplied;
@@ -927,10 +969,12 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (_fault is not null || _isTtlRefused || (skippedRead && !isUnconditionalUpdate)
             || (!changes && Request.Session is null))
             return false;
+        _replyVersion = stamp;
         if (changes)
             AppliedRequests.WriteBatched(Shard, Request, row, stamp, unrecorded, Reply, _requestIds);
         else
-            AppliedRequests.WriteEntry(Shard, Request, Reply, unrecorded);
+            AppliedRequests.WriteEntry(
+                Shard, Request, Reply, unrecorded, AppliedRequests.TagIfLong(Shard, Reply, stamp));
         return true;
     }
 }

@@ -1,6 +1,7 @@
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
+using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
@@ -39,6 +40,8 @@ internal sealed class ShardForPaxos(Shard shard) : ShardCore(shard)
     public DivertedWrites DivertedWrites => Shard.DivertedWrites;
     public Fallbacks Fallbacks => Shard.Fallbacks; // chooses the node that stores a hint for a down replica
 
+    public FlushWatermarks FlushWatermarks => Shard.FlushWatermarks; // versions up to which FLUSHDB has deleted data
+    public StallDetector Stalls => Shard.Stalls; // detects unresponsive peers before they count as down
     public Tombstones Tombstones => Shard.Tombstones;
     public KeyGate KeyGate => Shard.KeyGate; // queues the started operations of each key
     public GcWatermarks GcWatermarks => Shard.GcWatermarks; // timestamps up to which tombstones may be collected

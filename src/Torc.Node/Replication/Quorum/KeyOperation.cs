@@ -69,6 +69,9 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     /// <summary>Reads of the key must wait for this operation instead of passing it.</summary>
     public virtual bool BlocksReaders => IsParked;
 
+    /// <summary>Whether to ask the replicas to pause their plain writes (<see cref="StarvedKeys"/>).</summary>
+    public virtual bool IsStarving => false;
+
     /// <summary>Identifies the key's queue. Keys whose hashes collide share a queue, which is harmless.</summary>
     public ulong DbKeyHash { get; private set; }
 

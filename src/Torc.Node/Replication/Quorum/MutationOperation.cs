@@ -29,8 +29,6 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         "DISKFULL this node or too many replicas have no disk space left, so the write was not applied; free space or "
         + "add nodes";
 
-    protected const string ReplacedReason = "a concurrent write superseded this write, and a later one replaced both";
-
     private readonly WritePhase _write;
     private readonly ByteWriter _delta = new();
     private readonly ByteWriter _reply = new();
@@ -131,7 +129,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
 
     protected ByteWriter Reply => _reply;
 
-    protected bool IsAcknowledged { get; private set; }
+    public bool IsAcknowledged { get; private set; }
 
     /// <summary>Resends the write to the current replicas, under a new ID so that no replica counts twice.</summary>
     protected override void OnMoved()

@@ -35,10 +35,12 @@ internal sealed class OverlappingWrites
         write.Next = null;
     }
 
+    public WriteOperation? LastOf(ulong dbKeyHash) => _last.GetValueOrDefault(dbKeyHash);
+
     /// <summary>Returns the last write that overwrites the given one, or null if there is none.</summary>
     public WriteOperation? FindLastOverwriteOf(WriteOperation write)
     {
-        WriteOperation? other = _last.GetValueOrDefault(write.DbKeyHash);
+        WriteOperation? other = LastOf(write.DbKeyHash);
         while (other is not null && !other.Replaces(write))
             other = other.Previous;
         return other;

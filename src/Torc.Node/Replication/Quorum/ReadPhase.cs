@@ -72,8 +72,6 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     private RequesterWatermarks? _watermarks;
     // Rows list the IDs of the requests applied to them. This is a peer's list, if it contains this request.
     private byte[]? _idsWithRequest;
-    private Version _successor; // the version that a SuccessorCheck must confirm, or none
-    private SuccessorCheck? _successorCheck;
     private ReplicaSet _fenced; // the replicas that rejected the repair because of an expired promise
     private bool _hasMerged;
     private bool _isActive;
@@ -178,8 +176,6 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         operation.DelayReplyUntilDurable();
         RowView local = View(_localVersion, _local);
         _hasMerged = false;
-        _successor = Version.None;
-        _successorCheck = null;
         _rule = rule;
         _asked = ReplicaSet.Single(localIndex);
         _skipped = _fenced = ReplicaSet.Empty;
@@ -202,12 +198,6 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         int replica = operation.Replicas.IndexOf(from);
         if (!_isActive || replica < 0)
             return;
-        if (_successorCheck is { } check)
-        {
-            check.OnReply(replica, reply);
-            Decide(check);
-            return;
-        }
         // Restart after a refusal too if this node can no longer coordinate, for example because it has just learned
         // that its peers collected tombstones without it.
         if (reply.Status == ReadStatus.Preempted || (reply.Status == ReadStatus.Refused && !operation.MayCoordinate))
@@ -337,48 +327,16 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         && (newer.Stamp != _mergedVersion.Stamp || newer.ActorValue - _mergedVersion.ActorValue > ushort.MaxValue);
 
     /// <summary>
-    /// Restarts the read, and returns true, if its merged row is a SET that has lost to another node's write. Because
-    /// clocks differ, the winner may have been acknowledged before the SET began. The SET then takes effect only when
-    /// its coordinator retries it.
+    /// Restarts the read, and returns true, if its merged row is a SET that a replica has never stored, and now cannot.
+    /// Unless a quorum has stored the SET, its coordinator applies it again, so the read must not return it yet.
     /// </summary>
-    /// <remarks>
-    /// If the local replica had the SET when the read began, the peers' answers would have shown an earlier winner. If
-    /// the winner is from the SET's own coordinator, the read continues: see <see cref="SuccessorCheck"/>.
-    /// </remarks>
     private bool TryRestartAfterRace(Version winner)
     {
-        if (_quorum.Decision != ReadDecision.Repair || _mergedVersion == _localVersion
-            || owner is not ReadOperation { CanRestart: true } reader
-            || !OverlookedWrites.IsPlainSet(View(_mergedVersion, _merged)) || IsRemote(_mergedVersion, _merged))
+        if (_quorum.Decision != ReadDecision.Repair || owner is not ReadOperation { CanRestart: true } reader
+            || !ReplicaRequests.MayBePlainWrite(View(_mergedVersion, _merged)) || IsRemote(_mergedVersion, _merged))
             return false;
-        if (winner.Actor != _mergedVersion.Actor)
-        {
-            reader.Restart(winner);
-            return true;
-        }
-        if (SuccessorCheck.IsNeededFor(_rule))
-            _successor = Version.Max(_successor, winner);
-        return false;
-    }
-
-    private void EndAfterRepair()
-    {
-        if (_successor.IsNone)
-        {
-            End(View(_mergedVersion, _merged));
-            return;
-        }
-        _successorCheck = new SuccessorCheck(operation, _rule, _successor);
-        _successorCheck.Begin();
-        Decide(_successorCheck);
-    }
-
-    private void Decide(SuccessorCheck check)
-    {
-        if (check.IsConfirmed)
-            End(View(_mergedVersion, _merged));
-        else if (check.HasFailed)
-            ((ReadOperation)owner).Restart(_successor);
+        reader.Restart(winner);
+        return true;
     }
 
     /// <summary>
@@ -410,24 +368,12 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         int replica = operation.Replicas.IndexOf(node);
         if (!_isActive || replica < 0)
             return;
-        if (_successorCheck is { } check)
-        {
-            check.Skip(replica);
-            Decide(check);
-            return;
-        }
         Fail(replica);
     }
 
     /// <summary>Sends a speculative read to one more replica when the others are slow.</summary>
     public void OnTick()
     {
-        if (_isActive && _successorCheck is { } check)
-        {
-            check.SkipStalledReplicas();
-            Decide(check);
-            return;
-        }
         if (_isActive && _quorum.Decision == ReadDecision.FetchData && FetchesFromStalledReplica())
         {
             owner.OnPreempted(Version.None); // starts again, with other replicas
@@ -573,7 +519,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         else
             PromiseMessage.Write(
                 to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _promise, _requestId,
-                _checksFlush, _watermarks, _isRetry);
+                _checksFlush, _watermarks, _isRetry, isStarving: operation.IsStarving);
     }
 
     private void Decide()
@@ -618,7 +564,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
                     SendRepairs();
                     if (_fenced.Contains(operation.LocalIndex) && IsCommitted)
                         RepairHere(View(_mergedVersion, _merged));
-                    EndAfterRepair();
+                    End(View(_mergedVersion, _merged));
                     return;
                 default:
                     if (NeedsRewrite)
@@ -712,10 +658,12 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             ApplyResult applied = RepairHere(merged);
             if (applied.Outcome != ApplyOutcome.Applied && TryEndWithoutRepair())
                 return false;
+            WriteStatus? ofOlder = applied is { Outcome: ApplyOutcome.Applied, IncludesWrite: false }
+                ? Shard.ReplicaRequests.StatusOfOlder(operation.RecordKey, merged, operation.CompletedRead)
+                : null;
+            bool isSuperseded = ofOlder == WriteStatus.Superseded;
             bool isPreempted = (applied.Outcome == ApplyOutcome.RejectedByPromise && !IsFullAndDispensable(replica))
-                || (applied is { Outcome: ApplyOutcome.Applied, IncludesWrite: false }
-                    && (MayLackMergedRow(applied.Winner)
-                        || OverlookedWrites.IsOverlooked(Shard, operation.RecordKey, merged, operation.CompletedRead)));
+                || ofOlder == WriteStatus.MissedByLaterUpdate || (isSuperseded && MayLackMergedRow(applied.Winner));
             // Wait if a transaction has locked the key here: the lock is brief, and the peer that would be asked
             // instead may be down. In an active-active database, also wait while a large value's chunks arrive from
             // another data center, because the other replicas in this one may lack them too.
@@ -726,8 +674,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
                 owner.OnPreempted(applied.Winner);
                 return false;
             }
-            if (applied is { Outcome: ApplyOutcome.Applied, IncludesWrite: false }
-                && TryRestartAfterRace(applied.Winner))
+            if (isSuperseded && TryRestartAfterRace(applied.Winner))
                 return false;
             if (applied.Outcome == ApplyOutcome.Applied)
                 _quorum.RepairAcknowledged(replica, operation.IsSelfInSync);

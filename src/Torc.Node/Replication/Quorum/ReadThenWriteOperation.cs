@@ -74,7 +74,7 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     {
         Phase = UpdatePhase.Writing;
         if (Request.IsUnwrittenHedge)
-            Request.Attempt.IsUnwrittenHedge = false;
+            Request.Attempt.Purpose = ForwardPurpose.Ordinary;
     }
 
     public override void OnReadReply(ushort from, in ReadReply reply)

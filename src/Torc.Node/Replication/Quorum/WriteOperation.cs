@@ -2,6 +2,7 @@ using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paxos;
+using Torc.Node.Replication.Queues;
 using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
@@ -17,12 +18,17 @@ namespace Torc.Node.Replication.Quorum;
 /// Writes of one key overlap, but must take effect in arrival order. A superseded write (one that lost to a newer
 /// version) needs a new timestamp, which would move it behind later writes. So if later writes are in progress, it
 /// joins the last of them instead (<see cref="MergedWrites"/>): it counts as applied just before that write, and shares
-/// its outcome. The same applies if a later write has already ended, because other replicas answered it first.
+/// its outcome. The same applies if a later write is being retried, or has already ended because other replicas
+/// answered it first.
 /// </remarks>
 internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(shard)
 {
     private MergedWrites? _merged; // created on first use
+    private SupersededWriteOperation? _laterRetry; // of the last later write that was superseded
     private LaterOutcome _later;
+    private ulong _firstEpoch; // of the partition, when the write was sent
+    private bool _awaitsRetry; // the write is superseded, and waits in its key's queue
+    private bool _isPaused; // see StarvedKeys
 
     /// <summary>The best outcome among the later writes of the key that have ended.</summary>
     private enum LaterOutcome
@@ -45,49 +51,67 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
 
     protected override WriteRoute Route => WriteRoute.Plain; // for statistics
 
+    /// <summary>Whether the write replaces its key's value, unlike a FLUSHDB marker or a sibling.</summary>
+    public bool IsPlainWrite => Request.Kind == CommandKind.Write && !SiblingRules.IsPut(Request);
+
     /// <summary>
     /// Whether this write came after the other one and overwrites it, so that the other's outcome does not matter.
     /// </summary>
     public bool Replaces(WriteOperation other) =>
         !IsEnded && !other.IsEnded // the request of an ended write may have been reused
-        && DbKeyHash == other.DbKeyHash && Stamp > other.Stamp && Request.Kind == CommandKind.Write
-        && !SiblingRules.IsPut(Request) && Request.Keyspace == other.Request.Keyspace
+        && DbKeyHash == other.DbKeyHash && (Stamp > other.Stamp || !WasSent) && IsPlainWrite
+        && Request.Keyspace == other.Request.Keyspace
         && Request.WriteLevel == other.Request.WriteLevel && Request.Key.SequenceEqual(other.Request.Key)
-        && !(other.Request.NeedsStrictQuorum && HintsCountTowardQuorum && WritePhase.HasHints);
+        && !(other.Request.NeedsStrictQuorum && HintsCountTowardQuorum && WasSent && WritePhase.HasHints);
+
+    public override bool BlocksReaders => base.BlocksReaders && !_isPaused;
+
+    public override void OnTick() => WritePhase.OnTick();
 
     protected override void Reset()
     {
         base.Reset();
         _later = LaterOutcome.None;
+        _awaitsRetry = false;
+        _isPaused = false;
     }
 
     protected override void OnSending()
     {
-        if (!WasSent)
-            Shard.OverlappingWrites.Add(this);
+        if (WasSent)
+            return;
+        _firstEpoch = Map.EpochOf(Request.Partition);
+        Shard.OverlappingWrites.Add(this);
     }
 
     protected override bool TryJoinLater()
     {
-        if (!IsRegistered || !WasSent || Request.Kind != CommandKind.Write || SiblingRules.IsPut(Request))
+        if (!IsRegistered || !WasSent || !IsPlainWrite)
             return false;
-        if (_later != LaterOutcome.Acknowledged && Shard.OverlappingWrites.FindLastOverwriteOf(this) is { } later)
+        if (_later == LaterOutcome.Acknowledged || _laterRetry is { IsAcknowledged: true })
+            OnLaterWriteEnded(acknowledged: true);
+        else if (Shard.OverlappingWrites.FindLastOverwriteOf(this) is { } later)
             Join(later);
-        else if (_later != LaterOutcome.None)
-            OnLaterWriteEnded(acknowledged: _later == LaterOutcome.Acknowledged);
+        else if (_laterRetry is { IsEnded: false })
+            _laterRetry.Merged.Add(this);
+        else if (_later == LaterOutcome.Unknown || _laterRetry is not null)
+            OnLaterWriteEnded(acknowledged: false);
         else
             return false;
         return true;
     }
 
+    private MergedWrites Merged => _merged ??= new MergedWrites(Shard.Operations, Shard.Pool);
+
     private void Join(WriteOperation later)
     {
         later.Request.NeedsStrictQuorum |= Request.NeedsStrictQuorum;
-        (later._merged ??= new MergedWrites(Shard.Operations, Shard.Pool)).Add(this);
+        later.Merged.Add(this);
     }
 
     protected override void OnEnded()
     {
+        _laterRetry = null;
         Shard.OverlappingWrites.Remove(this);
         _merged?.OnLaterWriteEnded(IsAcknowledged);
     }
@@ -117,38 +141,51 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
     }
 
     /// <summary>
-    /// Retries through Paxos, as a <see cref="SupersededWriteOperation"/>, where possible. The newer version may come
-    /// from a command such as INCR that has already read this write. Simply repeating the write with a higher timestamp
-    /// would undo that command.
+    /// Retries through Paxos where possible, because the first attempt may have taken effect. The write goes to the
+    /// front of its key's queue, whose operations arrived after it.
     /// </summary>
     protected override void Retry()
     {
-        if (Request.Kind != CommandKind.Write || !MayCoordinate || !RequestRouting.SupportsAtomicUpdate(Map, Request))
-        {
-            base.Retry();
-            return;
-        }
+        if (!IsPlainWrite || !RequestRouting.SupportsAtomicUpdate(Map, Request) || (!MayCoordinate && !WasSent))
+            Run(null);
+        else if (!MayCoordinate)
+            OnCannotCoordinate();
+        else if (WasSent && !HoldsKey && Shard.KeyGate.EnterFirst(this) == KeyGate.Entry.Queued)
+            _awaitsRetry = true; // the key's holder may be a later write
+        else
+            ContinueAsUpdate();
+    }
+
+    private void ContinueAsUpdate()
+    {
         Request request = Request;
+        PlainAttempt first = WasSent ? new PlainAttempt(Stamp, _firstEpoch, Events) : default;
         if (WasSent)
         {
-            request.Attempt.SupersededVersion = Stamp;
-            request.Attempt.IsSupersededLocally = VersionLowerBound.Actor == Shard.Clock.Actor;
-            request.Attempt.SupersededReply = Reply.Written.ToArray();
+            request.Attempt.KeepReply(Stamp, Reply.Written);
             request.RequestId = RequestId.OfWrite(Stamp);
             request.MayBeApplied = true;
         }
-        // Go to the front of the key's queue, because its operations arrived after this write. Other superseded writes
-        // may be older, so do not overtake those.
-        bool isNext = Shard.KeyGate.WaitersOf(DbKeyHash).First?.Value is not SupersededWriteOperation;
-        var update = new SupersededWriteOperation(
-            Shard.ForPaxos, WasSent ? Stamp : Shard.Clock.Stamp(Shard.Now, VersionLowerBound), _merged);
+        var update = new SupersededWriteOperation(Shard.ForPaxos, first, Merged);
         _merged = null;
         Shard.OverlappingWrites.Remove(this); // first, because the retry may answer the request at once
-        update.Begin(request, isNext);
+        WriteOperation? last = Shard.OverlappingWrites.LastOf(DbKeyHash);
+        for (WriteOperation? other = last; other is not null; other = other.Previous)
+        {
+            if (Replaces(other))
+                other._laterRetry = update;
+        }
+        update.Begin(request, isNext: true);
         End();
     }
 
-    protected override void OnStart() => Run(null);
+    protected override void OnStart()
+    {
+        if (!_awaitsRetry)
+            Run(null);
+        else if (!TryJoinLater())
+            ContinueAsUpdate();
+    }
 
     protected override void OnResume(ColdRead? finished) => Run(finished);
 
@@ -176,6 +213,13 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
     {
         if ((Shard.Hints.IsConnecting && TryWaitForLinks()) || !MayWrite())
             return;
+        _isPaused = Shard.StarvedKeys.MustPause(DbKeyHash) && !WasSent && !Request.HasLocalLevel
+            && Request.WriteLevel != ConsistencyLevel.One;
+        if (_isPaused)
+        {
+            Park(null);
+            return;
+        }
         if (SiblingRules.IsPut(Request))
             VersionLowerBound = Version.Max(VersionLowerBound, SiblingRules.NewestSeenBy(Request, Shard.Now.WallMs));
         FindOutcome outcome = Shard.Rows.Read(
@@ -196,7 +240,7 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
                 break;
             default:
                 if (WasSent && IsReplacedBy(row))
-                    AnswerUnknown(ReplacedReason);
+                    AnswerUnknown("a concurrent write superseded this write, and a later one replaced both");
                 else
                     RunLocalUpdate(row, record.Location);
                 break;

@@ -102,7 +102,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         operation.DelayReplyUntilDurable();
         if (replicas.Length > 1)
             operation.Register();
-        _quorum.Begin(replicas.Length, rule);
+        _quorum.Begin(replicas.Length, rule, outlastsRefusals: operation is WriteOperation { IsPlainWrite: true });
         for (int i = 0; i < replicas.Length; i++)
         {
             ushort node = replicas[i];
@@ -298,8 +298,27 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         return operation.HintsCountTowardQuorum && !_quorum.IsMetBy(up);
     }
 
+    public void OnTick()
+    {
+        if (_isActive && _quorum.IsContested)
+            Decide();
+    }
+
+    /// <summary>After a refusal, a retry is faster than waiting for a replica that is unhealthy or late.</summary>
+    private void SkipSlowReplicas()
+    {
+        bool isLate = _beganMicros < Shard.Deadline(-Shard.View.AddWanRoundTrips(Shard.Options.SpeculativeReadMs, 1));
+        foreach (int replica in _quorum.Outstanding)
+        {
+            if (isLate || Shard.View.RoutingPenaltyOf(operation.Replicas[replica]) > 0)
+                _quorum.Fail(replica);
+        }
+    }
+
     private void Decide()
     {
+        if (_quorum.IsContested)
+            SkipSlowReplicas();
         switch (_quorum.Decision)
         {
             case WriteDecision.Waiting:

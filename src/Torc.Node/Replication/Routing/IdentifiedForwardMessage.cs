@@ -80,8 +80,9 @@ public static class IdentifiedForwardMessage
         byte kind = reader.ReadByte();
         int attempt = kind & ~HasFirstEpochFlag;
         into.MayBeApplied = attempt is not (0 or OfferCode);
-        into.Attempt.IsOneRoundOnly = attempt == OfferCode;
-        into.Attempt.IsUnwrittenHedge = attempt == HedgeCode;
+        into.Attempt.Purpose = attempt == OfferCode ? ForwardPurpose.Offer
+            : attempt == HedgeCode ? ForwardPurpose.UnwrittenHedge
+            : ForwardPurpose.Ordinary;
         into.Attempt.MayBeOvertaken = attempt is HedgeCode or MayBeOvertakenCode;
         into.RequestId = new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
         into.Attempt.FirstUnsettled = reader.ReadUInt64();

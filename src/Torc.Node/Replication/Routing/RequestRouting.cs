@@ -102,7 +102,8 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     /// The sender has an older map, so the request may be forwarded again. Each hop has a newer map, so this ends.
     /// </param>
     /// <param name="chosen">A replica to use instead of the usual coordinator.</param>
-    public void Route(Request request, bool mayForwardAgain, int chosen = Router.None)
+    /// <param name="isNew">The request comes from a local client, and has not taken any route yet.</param>
+    public void Route(Request request, bool mayForwardAgain, int chosen = Router.None, bool isNew = false)
     {
         if ((shard.View.NotMemberError ?? (IsTooBusyFor(request) ? BusyError : null)) is { } refusal)
         {
@@ -144,7 +145,14 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         // is retried here in order.
         if (!runsHere && !mustWait && shard.DivertedWrites.MustDivertOrQueue(request))
             runsHere = !shard.Operations.IsForwarding(ForwardSequence.Of(request));
-        if (runsHere && !mustWait)
+        runsHere &= !mustWait;
+        WriteRoute? route = request.Kind is CommandKind.Write or CommandKind.ReadModifyWrite
+            ? WriteRoutes.Choose(
+                WriteFacts.Of(shard.View.Map!, request, isNew && shard.OneRound.MayPropose(request), runsHere))
+            : null;
+        if (route == WriteRoute.OneRound)
+            shard.OneRound.Begin(request, read: null);
+        else if (route is null ? runsHere : route != WriteRoute.Forwarded)
             shard.RunHere(request);
         // Checked here because a database with siblings rejects request IDs, and the coordinator would not see the ID.
         else if (SiblingRules.Refuses(request))

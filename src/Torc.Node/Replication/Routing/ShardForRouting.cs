@@ -4,6 +4,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.HotKeys.Detection;
 using Torc.Node.Replication.Paxos;
+using Torc.Node.Replication.Paxos.OneRound;
 using Torc.Node.Replication.Quorum;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
@@ -29,6 +30,7 @@ internal sealed class ShardForRouting(Shard shard) : ShardCore(shard)
     public InDoubtRequests InDoubt => Shard.InDoubt; // assigns request IDs and tracks those that may still run
     public KeyCounters KeyStats => Shard.KeyStats; // hits, misses, expirations and so on
     public PlacementGate Placement => Shard.Placement; // checks that a peer uses the same replica sets
+    public OneRoundCommands OneRound => Shard.OneRound; // atomic updates that take a single round trip
     public OperationPool Pool => Shard.Pool;
     public HotKeySampler Sampler => Shard.Sampler;
     public StallDetector Stalls => Shard.Stalls; // detects unresponsive peers before they count as down

@@ -7,6 +7,7 @@
 
 using Torc.Core.Maps;
 using Torc.Core.Rows;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
@@ -20,7 +21,7 @@ namespace Torc.Node.Replication.Rows;
 /// </param>
 internal readonly record struct FlushWatermark(Version Version, long EndOffset);
 
-internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys)
+internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys, ReplacedWrites replaced)
 {
     // Indexed by database and partition, because every command reads a watermark.
     private readonly FlushWatermark[]?[] _watermarks = new FlushWatermark[KeyspaceSettings.UserKeyspacesMax][];
@@ -61,6 +62,7 @@ internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys)
         PartitionCounts counts = store.Counts(keyspace, partition);
         if (counts.Records == 0)
             return;
+        replaced.Forget(partition, Math.Min(Version.FromNumber(counts.VersionMax).Stamp, version.Stamp));
         bool allOlder = counts.VersionMax <= version.ToNumber();
         if (allOlder && store.DropPartition(keyspace, partition) == PutOutcome.Done)
         {

@@ -41,7 +41,7 @@ namespace Torc.Node.Replication.Rows;
 internal sealed class LocalRows(
     ShardStore store, FlushWatermarks flushWatermarks, RowTrees trees, GcWatermarks gcWatermarks, SyncState syncState,
     Promises promises, ReplacedRequests replaced, AwaitedKeys awaited, ChunkedRows chunks,
-    KeyLocks locks)
+    KeyLocks locks, ReplacedWrites replacedWrites)
 {
     private bool _isReplicated; // the write being applied is already on other nodes
     private bool _isOnlyReplica; // the key being evicted has no other replica
@@ -694,6 +694,9 @@ internal sealed class LocalRows(
             replaced.Add(key, current.RequestIds);
         if (forgets || current.HasRequestIds)
             RememberRequests(key, current, row, forgets);
+        else if (isData && current.Kind is RowKind.String or RowKind.None && !current.IsAbsent
+            && row.BaseVersion != current.BaseVersion)
+            RememberWrite(key, current.BaseVersion);
         ulong changeId = Listener is null ? 0 : ChangeIdOf(key, current, row);
         long oldDeadlineMs = Expirations.EarliestMs(current);
         long newDeadlineMs = forgets ? DeadlineQueue.None : Expirations.EarliestMs(row);
@@ -733,6 +736,14 @@ internal sealed class LocalRows(
     /// </summary>
     private static ulong ChangeIdOf(in RecordKey key, in RowView current, in RowView row) => StableHash.Combine(
         Promises.DbKeyHashOf(key), row.IsSingleVersion ? row.Digest : StableHash.Combine(current.Digest, row.Digest));
+
+    private void RememberWrite(in RecordKey key, Version replacedVersion)
+    {
+        if (syncState.IsInSync(key.Partition))
+            replacedWrites.Add(key, replacedVersion);
+        else
+            replacedWrites.Forget(key.Partition, replacedVersion.Stamp);
+    }
 
     /// <summary>Keeps the request IDs that the key's row is about to lose.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]

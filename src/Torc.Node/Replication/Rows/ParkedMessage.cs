@@ -44,7 +44,7 @@ internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMess
         }
         Unpark();
         shard.ReplicaRequests.Handle(from, Message, finished);
-        shard.PeerContacts.OnMessageFrom(from); // records when this peer's last message was handled
+        shard.PeerContacts.OnMessageFrom(from, Message); // records when this peer's last message was handled
     }
 
     private void Unpark()

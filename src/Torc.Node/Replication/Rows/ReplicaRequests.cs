@@ -1,5 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Core.Repair;
+using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Chunks;
@@ -229,16 +230,68 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         OneRoundOperation? proposer = shard.OneRound.ProposerOf(key);
         ApplyResult applied = shard.ApplyReplicated(key, write.Delta, finished);
         proposer?.OnPeerWrite(write.Delta, applied);
-        // A write is overlooked if a newer read-modify-write has superseded it without having seen it.
-        if (applied is { Outcome: ApplyOutcome.Applied, IncludesWrite: false }
-            && shard.View.Map!.Level >= ClusterLevel.OverlookedWrites
-            && OverlookedWrites.IsOverlooked(shard, key, write.Delta, finished))
+        if (applied.IncludesWrite && write.Delta.HasRequestIds)
+            shard.StarvedKeys.Remove(Promises.DbKeyHashOf(key));
+        if (applied is { Outcome: ApplyOutcome.Applied, IncludesWrite: false })
         {
-            Answer(from, message, ReplyTo(message, write.Operation, WriteStatus.MissedByLaterUpdate, applied.Winner));
+            WriteStatus status = StatusOfOlder(key, write.Delta, finished);
+            Answer(from, message, ReplyTo(message, write.Operation, status, applied.Winner));
             return true;
         }
         AnswerApplied(from, message, write.Operation, applied);
         return true;
+    }
+
+    /// <summary>
+    /// Returns the answer to a write that is older than the local row. A plain write counts as applied if this replica
+    /// has stored it before, or has an update that was built on it, because it can arrive more than once: from its
+    /// coordinator, and through the repairs of reads.
+    /// </summary>
+    public WriteStatus StatusOfOlder(in RecordKey key, in RowView written, ColdRead? finished)
+    {
+        if (!MayBePlainWrite(written) || written.IsDeleted
+            || shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out _) != FindOutcome.Found)
+            return WriteStatus.Superseded;
+        RequestId id = RequestId.OfWrite(written.BaseVersion);
+        if (RowRequestIds.TryFind(row.RequestIds, id, out ReadOnlySpan<byte> recorded)
+            ? RecordedReply.IsOf(recorded, written.BaseVersion)
+            : shard.ReplacedWrites.ContainsRecent(key, written.BaseVersion))
+            return WriteStatus.Applied;
+        bool isMissed = row.HasRequestIds && recorded.IsEmpty && shard.View.Map!.Level >= ClusterLevel.OverlookedWrites;
+        return isMissed ? WriteStatus.MissedByLaterUpdate : WriteStatus.Superseded;
+    }
+
+    /// <summary>Whether a SET may have written the row, or the value whose tombstone it is.</summary>
+    public static bool MayBePlainWrite(in RowView row) =>
+        row is { HasRequestIds: false, HasCounterTotals: false, IsSingleVersion: true }
+        && (row.Kind == RowKind.String || LocalRows.IsTombstone(row));
+
+    /// <summary>
+    /// Finds the <see cref="RecordedReply"/> of an attempt that is in the row, or of a plain write that has been. The
+    /// record is empty if the replica cannot tell. Returns false if there is no such attempt.
+    /// </summary>
+    /// <param name="key">The row's key.</param>
+    /// <param name="id">The request's ID.</param>
+    /// <param name="written">See <see cref="ReadMessage.OutcomeSince"/>. If it is none, the result is false.</param>
+    /// <param name="row">The current row.</param>
+    /// <param name="recorded">The attempt's record.</param>
+    public bool TryFindAttempt(in RecordKey key, RequestId id, Version written, in RowView row, out byte[] recorded)
+    {
+        recorded = [];
+        if (written.IsNone)
+            return false;
+        if (RowRequestIds.TryFind(row.RequestIds, id, out ReadOnlySpan<byte> inRow))
+        {
+            recorded = inRow.ToArray();
+            return true;
+        }
+        if (id.Node != RequestId.PlainWriteNode)
+            return false;
+        WriteEvidence evidence = shard.ReplacedWrites.Find(
+            key, written, row, shard.GcWatermarks.InEffect(key.Partition), shard.IsInSync(key.Partition));
+        if (evidence == WriteEvidence.Stored)
+            recorded = AppliedRequests.RecordOfPlainWrite(written);
+        return evidence != WriteEvidence.NeverStored;
     }
 
     /// <summary>
@@ -462,6 +515,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         ReadMessage read = promise.Read;
         shard.Clock.Observe(promise.Stamp);
         var key = new RecordKey(read.Keyspace, message.Partition, read.Key);
+        if (read.IsStarving)
+            shard.StarvedKeys.Add(Promises.DbKeyHashOf(key));
         if (!LegacyBatches.IsEmpty && LegacyBatches.BlocksPromise(Promises.DbKeyHashOf(key), promise.RequestId)
             && TryDefer(from, message, key))
             return true;
@@ -521,8 +576,9 @@ internal sealed class ReplicaRequests(ShardForRows shard)
                 shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Damaged, isInSync: false);
             return true;
         }
-        if (read.Watermarks is { } requester
-            && !GcFence.MayAnswer(from, message.Partition, requester, hasRecord: outcome == FindOutcome.Found))
+        if ((read.Watermarks is { } requester
+                && !GcFence.MayAnswer(from, message.Partition, requester, hasRecord: outcome == FindOutcome.Found))
+            || (!read.WantsData && !TryVouch(from, key, row)))
         {
             ReadReply.WriteFailure(
                 shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
@@ -538,8 +594,9 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         // If this is a retry whose earlier attempt was applied and then overwritten, send the saved reply. An empty
         // reply means that the outcome is unknown. This check must follow the read, because reading a row that FLUSHDB
         // has deleted saves its request IDs in ReplacedRequests.
-        if (shard.ReplacedRequests.TryFind(key, row, promise.RequestId, out byte[] answer) || mayHaveForgotten)
-            ReadReply.WriteAlreadyApplied(shard.Outbox.WhenDurable(from), message.Partition, read.Operation, answer);
+        if (shard.ReplacedRequests.TryFind(key, row, promise.RequestId, out byte[] answer) || mayHaveForgotten
+            || TryFindAttempt(key, promise.RequestId, read.OutcomeSince, row, out answer))
+            AnswerAlreadyApplied(from, key, promise, row, answer);
         else if (!promise.Stamp.IsNone && row.MaxVersion >= promise.Stamp)
             ReadReply.WriteFailure(
                 shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Preempted, isInSync: true,
@@ -549,6 +606,41 @@ internal sealed class ReplicaRequests(ShardForRows shard)
                 shard.Outbox.WhenDurable(from), message.Partition, read.Operation, shard.IsInSync(message.Partition),
                 read.WantsData, row, shard.IsLocallyInSync(message.Partition));
         return true;
+    }
+
+    /// <summary>Whether a node may count this row toward its quorum (<see cref="PeerContacts.TryVouch"/>).</summary>
+    public bool TryVouch(ushort reader, in RecordKey key, in RowView row)
+    {
+        ClusterMap map = shard.View.Map!;
+        bool isOwn = row.MaxVersion.Actor == shard.Clock.Actor;
+        // Of more than three replicas, a quorum can have a write without its coordinator confirming it.
+        bool hasManyReplicas = map.MembersOf(key.Partition).Length > 3;
+        if (!(isOwn || hasManyReplicas) || reader == shard.View.Self || map.IsMember(key.Partition, reader))
+            return true;
+        if (isOwn && shard.IsWriting(Promises.DbKeyHashOf(key)))
+            return shard.PeerContacts.TryVouch(key.Partition);
+        if (hasManyReplicas)
+            shard.PeerContacts.OnVouched(key.Partition);
+        return true;
+    }
+
+    private void AnswerAlreadyApplied(
+        ushort to, in RecordKey key, in PromiseMessage promise, in RowView row, byte[] answer)
+    {
+        ReplicaSet absent = ReplicaSet.Empty;
+        Version since = promise.Read.OutcomeSince;
+        ReadOnlySpan<ushort> members = since.IsNone ? [] : shard.View.Map!.MembersOf(key.Partition);
+        for (int replica = 0; replica < members.Length; replica++)
+        {
+            if (shard.PeerContacts.IsAbsentSince(members[replica], key.Partition, since.Stamp)
+                && !shard.ReplacedWrites.PredatesStart(since)) // an earlier process may have heard from it
+                absent = absent.With(replica);
+        }
+        bool isInRow = !since.IsNone
+            && (row.BaseVersion == since || RowRequestIds.TryFind(row.RequestIds, promise.RequestId, out _));
+        ReadReply.WriteAlreadyApplied(
+            shard.Outbox.WhenDurable(to), key.Partition, promise.Read.Operation, answer, absent,
+            includingRow: isInRow ? row.MaxVersion : Version.None);
     }
 
     private bool TryHint(ushort from, in PeerMessage message, ColdRead? finished)

@@ -7,6 +7,7 @@ using Torc.Node.Replication.Hints;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Paxos.OneRound;
 using Torc.Node.Replication.Queues;
+using Torc.Node.Replication.Quorum;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.TombstoneGc;
 using Torc.Node.Replication.Transactions.Commits;
@@ -42,6 +43,8 @@ internal sealed class ShardForRows(Shard shard) : ShardCore(shard)
     public Promises Promises => Shard.Promises; // Paxos promises to reject older writes of a key
     // Remembers which requests were applied to rows that have since been overwritten, to detect retries.
     public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests;
+    public ReplacedWrites ReplacedWrites => Shard.ReplacedWrites; // the plain writes that were recently overwritten
+    public StarvedKeys StarvedKeys => Shard.For.Quorum.StarvedKeys; // the keys whose plain writes pause
     public Tombstones Tombstones => Shard.Tombstones; // tombstone garbage collection
 
     // The shard's state and functions.
@@ -51,6 +54,10 @@ internal sealed class ShardForRows(Shard shard) : ShardCore(shard)
         Shard.ApplyReplicated(key, delta, finished);
     public bool IsBehind(int partition) => Shard.IsBehind(partition); // it catches up because its replica set shrinks
     public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition); // within this data center
+    // Whether a plain write or an update of the key may be in progress with this node as its coordinator.
+    public bool IsWriting(ulong dbKeyHash) =>
+        Shard.For.Quorum.OverlappingWrites.LastOf(dbKeyHash) is not null
+        || Shard.KeyGate.HolderOf(dbKeyHash) is not null;
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
     public void OnWriteDropped(ushort partition) => Shard.OnWriteDropped(partition); // schedules a repair
     public void OnWriteRefused(in RecordKey key, Version expected) => Shard.OnWriteRefused(key, expected);

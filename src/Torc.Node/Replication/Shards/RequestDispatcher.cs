@@ -1,6 +1,7 @@
 using Torc.Core.Maps;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Paxos.OneRound;
 using Torc.Node.Replication.Queues;
 using Torc.Node.Replication.Quorum;
 using Torc.Node.Replication.Routing;
@@ -52,7 +53,7 @@ internal sealed class RequestDispatcher(Shard shard)
                 break;
             case CommandKind.PartitionFlush when TryRefuseFlush(request):
                 break;
-            case CommandKind.Write or CommandKind.PartitionFlush:
+            case CommandKind.PartitionFlush:
                 if (!shard.KeyGate.IsEmpty || !MutationOperation.TryApply(shard.For.Quorum, request))
                     Begin(shard.Pool.TakeWrite(), request);
                 break;
@@ -69,14 +70,8 @@ internal sealed class RequestDispatcher(Shard shard)
             case CommandKind.ReadModifyWrite when CommitBatchCommand.Is(request.Spec):
                 CommitBatchOperation.Run(shard.For.LegacyCommits, request);
                 break;
-            // Another node forwarded this update, which may be able to commit in one round trip.
-            case CommandKind.ReadModifyWrite when request.Session is null && shard.OneRound.TryTakeForwarded(request):
-                break;
-            case CommandKind.ReadModifyWrite:
-                if (RequestRouting.NeedsAtomicUpdate(shard.View.Map!, request))
-                    RunReadModifyWrite(request);
-                else if (!shard.KeyGate.IsEmpty || !MutationOperation.TryApply(shard.For.Quorum, request))
-                    Begin(shard.Pool.TakeLocalUpdate(), request);
+            case CommandKind.Write or CommandKind.ReadModifyWrite:
+                RunWrite(request);
                 break;
             case CommandKind.PartitionScan:
                 var scan = new ScanOperation(shard.For.Quorum, request);
@@ -99,6 +94,30 @@ internal sealed class RequestDispatcher(Shard shard)
                 break;
             default:
                 throw new InvariantException($"a request of kind {request.Kind} reached a shard");
+        }
+    }
+
+    private void RunWrite(Request request)
+    {
+        var facts = WriteFacts.Of(
+            shard.View.Map!, request, shard.OneRound.MayProposeForwarded(request), isCoordinator: true);
+        switch (WriteRoutes.Choose(facts))
+        {
+            case WriteRoute.OneRound:
+                shard.OneRound.Begin(request, read: null);
+                break;
+            case var _ when request.Purpose == ForwardPurpose.Offer:
+                shard.Replies.Error(request, OneRoundCommands.OfferDeclined, refused: true);
+                break;
+            case WriteRoute.TwoRounds:
+                RunReadModifyWrite(request);
+                break;
+            case WriteRoute.OnlyReplica
+                when shard.KeyGate.IsEmpty && MutationOperation.TryApply(shard.For.Quorum, request):
+                break;
+            default: // also for a key's only replica, if the write has to wait for the disk or the key
+                Begin(facts.IsUpdate ? shard.Pool.TakeLocalUpdate() : shard.Pool.TakeWrite(), request);
+                break;
         }
     }
 

@@ -124,7 +124,8 @@ public sealed class Shard
         RecordBytesMax = storage.RecordBytesMax;
         View = node.View;
         Clock = new HybridClock(node.Actor);
-        FlushWatermarks = new FlushWatermarks(store, KeyStats);
+        ReplacedWrites = new ReplacedWrites(node.Options, node.PartitionCount);
+        FlushWatermarks = new FlushWatermarks(store, KeyStats, ReplacedWrites);
         Trees = new RowTrees(store, FlushWatermarks, node.PartitionCount);
         _syncState = SyncState.Open(store, disk, storage.Durability, node.PartitionCount, report, node.Identity.Incarnation);
         // A node without a stored cluster map appears to be new, so an empty log is expected. If peers later report
@@ -143,7 +144,7 @@ public sealed class Shard
         FeedRelays = new ShardRelays(For.Feeds);
         Rows = new LocalRows(
             store, FlushWatermarks, Trees, GcWatermarks, _syncState, Promises, ReplacedRequests, AwaitedKeys,
-            new ChunkedRows(For.Chunks), Locks)
+            new ChunkedRows(For.Chunks), Locks, ReplacedWrites)
         {
             TombstoneLists = Tombstones.Lists,
             DeadlinePurge = Expiry.Purge,
@@ -394,6 +395,8 @@ public sealed class Shard
     /// <summary>Records when each peer's last message was handled.</summary>
     internal PeerContacts PeerContacts { get; }
 
+    internal ReplacedWrites ReplacedWrites { get; }
+
     internal StallDetector Stalls => Node.Control.Stalls; // detects peers that are up but have stopped answering
 
     internal HintStore Hints { get; }
@@ -570,11 +573,11 @@ public sealed class Shard
             RouteNew(request);
     }
 
-    /// <summary>Runs a client's request as a one-round command if it qualifies, and otherwise routes it.</summary>
+    /// <summary>Routes a client's request for the first time, when it can still commit in one round.</summary>
     internal void RouteNew(Request request)
     {
-        if (!OneRound.TryTake(request))
-            Route(request);
+        if (!OneRound.TryQueueOrOffer(request))
+            _routing.Route(request, mayForwardAgain: false, isNew: true);
     }
 
     /// <summary>Sends a request to the given coordinator, or by default to the one that the router chooses.</summary>
@@ -592,7 +595,7 @@ public sealed class Shard
             HandleSampled(from, message);
         else
             _peerInputs.Handle(from, message);
-        PeerContacts.OnMessageFrom(from);
+        PeerContacts.OnMessageFrom(from, message);
         WakeBlockedClients();
     }
 
@@ -668,6 +671,7 @@ public sealed class Shard
         _syncState.OnTick(View);
         Promises.OnTick(Now);
         ReplacedRequests.OnTick(Now, Clock.Read(Now));
+        ReplacedWrites.OnTick(Now, Clock.Read(Now), hasPeers: View.Map?.Nodes.Count != 1);
         ReplacedRequests.CollectionMarginMs =
             GcWatermarks.FollowsArrivals(View.Map, Options) ? 2L * Options.ClockSkewMsMax : null;
         InDoubt.Clock.OnTick(Now);

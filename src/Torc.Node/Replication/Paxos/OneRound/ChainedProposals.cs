@@ -25,7 +25,7 @@ internal static class ChainedProposals
             || !ProposalAcceptor.IsDataKeyspace(header.Key.Keyspace))
             return false;
         shard.Clock.Observe(header.Version);
-        shard.PeerContacts.OnMessageFrom(chain.Coordinator);
+        shard.PeerContacts.OnMessageFrom(chain.Coordinator, message);
         ColdRead? cold = null;
         if (IsIntact(shard, chain, position, header.Version))
         {

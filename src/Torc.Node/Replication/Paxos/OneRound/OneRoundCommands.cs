@@ -77,8 +77,11 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     public static bool AreEnabled(ClusterMap map) =>
         map is { Level: >= ClusterLevel.OneRoundCommands, ReplicasPerPartition: ReplicaCount, DataCenterCount: 1 };
 
-    /// <summary>Starts or queues a new request. Returns false if the caller must route it.</summary>
-    public bool TryTake(Request request)
+    /// <summary>
+    /// Queues a new request behind its key's proposal, or sends it to this site's proposer. Returns false if the caller
+    /// must route it.
+    /// </summary>
+    public bool TryQueueOrOffer(Request request)
     {
         bool isUpdate = request.Kind == CommandKind.ReadModifyWrite;
         if ((!isUpdate && shard.KeyGate.IsEmpty) || !ForwardSequence.IsOrdered(request))
@@ -89,8 +92,13 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
             shard.Queues.Add(request, WaitReason.Proposal);
             return true;
         }
-        return isUpdate && AllowsAnyCoordinator(request.Spec) && (TryStart(request) || TryOffer(request));
+        return isUpdate && AllowsAnyCoordinator(request.Spec) && TryOffer(request);
     }
+
+    /// <summary>Whether a local client's new request can commit in one round from this node.</summary>
+    public bool MayPropose(Request request) =>
+        request.Kind == CommandKind.ReadModifyWrite && ForwardSequence.IsOrdered(request)
+        && AllowsAnyCoordinator(request.Spec) && CanStart(request);
 
     /// <summary>Sends a command to this site's proposer, if the usual coordinator is in another site.</summary>
     private bool TryOffer(Request request)
@@ -121,18 +129,20 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
     /// A request that already has an ID is excluded, because it may have been applied, and only a quorum read can
     /// detect that.
     /// </remarks>
-    public bool TryStart(Request request) => request.RequestId.IsNone && TryBegin(request);
-
-    /// <summary>Starts a forwarded command, or declines an offer. Returns false if the caller must run it.</summary>
-    public bool TryTakeForwarded(Request request)
+    public bool TryStart(Request request)
     {
-        if (IsFirstAttempt(request) && !request.Attempt.HasTriedOneRound && TryBegin(request))
-            return true;
-        if (!request.Attempt.IsOneRoundOnly)
+        if (!CanStart(request))
             return false;
-        shard.Replies.Error(request, OfferDeclined, refused: true);
+        Begin(request, read: null);
         return true;
     }
+
+    private bool CanStart(Request request) => request.RequestId.IsNone && CanBegin(request);
+
+    /// <summary>Whether an update that another node has sent can commit in one round from this node.</summary>
+    public bool MayProposeForwarded(Request request) =>
+        request is { Kind: CommandKind.ReadModifyWrite, Session: null }
+        && IsFirstAttempt(request) && !request.Attempt.HasTriedOneRound && CanBegin(request);
 
     /// <summary>
     /// Whether the two-round protocol (a quorum read, then a write) may hand a forwarded command over to this one,
@@ -174,13 +184,8 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
         return proposer != Router.None && proposer != shard.View.Self;
     }
 
-    private bool TryBegin(Request request)
-    {
-        if (shard.KeyGate.HolderOf(request.DbKeyHash) is not null || !HasSmallArguments(request) || !IsEligible(request))
-            return false;
-        Begin(request, read: null);
-        return true;
-    }
+    private bool CanBegin(Request request) =>
+        shard.KeyGate.HolderOf(request.DbKeyHash) is null && HasSmallArguments(request) && IsEligible(request);
 
     /// <summary>Starts a command that qualifies. No operation may hold its key.</summary>
     public void Begin(Request request, ColdRead? read)

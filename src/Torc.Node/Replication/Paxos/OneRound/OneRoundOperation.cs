@@ -251,7 +251,8 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
             return false;
         if (!_isForwarded)
             Shard.InDoubt.AssignUnlistedId(Request);
-        AppliedRequests.Write(Shard, Request, basis, reply, Shard.OneRound.RequestIds);
+        Version tag = AppliedRequests.TagIfLong(Shard, reply, _version);
+        AppliedRequests.Write(Shard, Request, basis, reply, Shard.OneRound.RequestIds, tag);
         if (result.Edit is null)
             RowWriter.WithRequestIds(row, result.Delta, Shard.OneRound.RequestIds.Written);
         else if (!TryKeepEdit(result.Edit, basis.MaxVersion, row))
@@ -596,6 +597,9 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
     {
         if (!_refused.IsEmpty && Shard.View.IsMultiSite)
             Shard.OneRound.MarkContended(DbKeyHash);
+        if ((_isInDoubt || !_outstanding.IsEmpty)
+            && _result.Reply.Length > ReadModifyWriteOperation.RecordedReplyBytesMax)
+            Request.Attempt.KeepReply(_version, _result.Reply);
         if (_isForwarded)
         {
             FallBackHere();
@@ -624,7 +628,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         if (_wasOverwritten && !request.MayBeApplied
             && RowRequestIds.TryFind(ProposedRow().RequestIds, request.RequestId, out ReadOnlySpan<byte> recorded))
             Shard.ReplacedRequests.Withdraw(DbKeyHash, request.RequestId, recorded);
-        if (request.Attempt.IsOneRoundOnly)
+        if (request.Purpose == ForwardPurpose.Offer)
         {
             _phase = Phase.Idle;
             Refuse(OneRoundCommands.OfferDeclined);

@@ -97,6 +97,8 @@ internal sealed class KeyValidation(ShardForCommits shard)
         // delete or evict a row without leaving a tombstone, so its digest must match.
         bool mayLag = shard.View.Map!.MembersOf(key.Partition).Length > 1;
         bool isValid = (mayLag && version < key.ValidBelow) || row.Digest == key.Digest;
+        if (isValid && !key.IsPromised && !shard.ReplicaRequests.TryVouch(prepare.Batch.Node, key.RecordKey, row))
+            return KeyVote.Conflict;
         if (isValid && (!key.Entry.IsPatch || key.Entry.IsPatchFor(row)))
             return KeyVote.Prepared;
         // If the key was only read, without a Paxos promise, Entry.Stamp is the version that the transaction saw.

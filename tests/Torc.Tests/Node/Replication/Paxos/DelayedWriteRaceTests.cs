@@ -9,11 +9,6 @@ namespace Torc.Tests.Node.Replication.Paxos;
 /// changing speeds. Every history must be linearizable. SET writes only two values, so that different attempts of an
 /// INCR often have the same reply. <c>TORC_NIGHTLY=1</c> runs more seeds.
 /// </summary>
-/// <remarks>
-/// If another client overwrites a SET that is still in progress, its coordinator cannot tell that it took effect, and
-/// may apply it again before replying (docs/internals/read-modify-write.md). With several writers, the check therefore
-/// adds a duplicate of each SET to the history.
-/// </remarks>
 public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
 {
     private const int Nodes = 3, KeysPerSeed = 100, CommandsPerKey = 12, StepsMax = 100_000;
@@ -57,8 +52,7 @@ public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
             {
                 List<Operation> history = new KeyRace(cluster, random, $"key{key}", writers).Run(breaksLinks);
                 unknown += history.Count(static operation => operation.Outcome == OperationOutcome.Unknown);
-                Operation[] repeats = writers == 1 ? [] : [.. history.Where(IsWrite).Select(RepeatOf)];
-                if (OrderSearch.Run([.. history, .. repeats], long.MaxValue, 1_000_000) != OrderVerdict.Ordered)
+                if (OrderSearch.Run(history, long.MaxValue, 1_000_000) != OrderVerdict.Ordered)
                     violations.Add($"seed {seed}\n" + string.Join('\n', history.Select(Describe)));
             }
         }
@@ -66,24 +60,7 @@ public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
         violations.Take(3).ShouldBeEmpty();
     }
 
-    private static bool IsWrite(Operation operation) => operation.Kind == OperationKind.Write;
-
     private static string Describe(Operation operation) => $"{operation} {operation.Answer}";
-
-    private static Operation RepeatOf(Operation write)
-    {
-        var repeat = new Operation
-        {
-            Id = CommandsPerKey + 1 + write.Id,
-            Observer = Nodes + (int)write.Id,
-            Key = write.Key,
-            Kind = write.Kind,
-            InvokedMicros = write.InvokedMicros,
-            Value = write.Value,
-        };
-        History.Complete(repeat, write.Outcome, write.CompletedMicros);
-        return repeat;
-    }
 
     private sealed class KeyRace(LoopCluster cluster, SeededRandom random, string key, int writers)
     {

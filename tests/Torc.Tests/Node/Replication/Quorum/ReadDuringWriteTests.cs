@@ -52,7 +52,7 @@ public sealed class ReadDuringWriteTests
     public void With_five_replicas_a_read_of_a_key_that_one_node_keeps_setting_does_not_restart()
     {
         const int Writer = 0;
-        const int RoundTrips = 5; // digests, two fetches, the repair, and the check of the newer SET
+        const int RoundTrips = 4; // digests, two fetches and the repair
         _cluster = new LoopCluster(5, replicas: 5);
         _cluster[Reader].Send("GET", "key").ShouldBeEmpty();
         for (int hop = 0; hop < 2 * RoundTrips; hop++)

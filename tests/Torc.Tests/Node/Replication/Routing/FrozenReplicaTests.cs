@@ -34,35 +34,28 @@ public sealed class FrozenReplicaTests
         }
     }
 
-    /// <summary>
-    /// A's SET loses to a newer version, and is retried with a new timestamp. Before the retry reaches B, a still newer
-    /// SET from B is stored on both A and B.
-    /// </summary>
+    /// <summary>Only F could have formed a quorum for A's SET, but it has sent nothing since that SET began.</summary>
     [Fact]
-    public void A_retried_SET_that_a_quorum_has_overwritten_needs_no_frozen_peer()
+    public void A_SET_that_loses_to_a_newer_version_needs_no_peer_that_froze_before_it_began()
     {
         foreach (int[] roles in StagedCluster.RoleAssignments(3))
         {
             var stage = new StagedCluster(roles);
             stage[F].ClockErrorMs = 5;
-            stage.Delay(static (from, to, kind) => kind == Kind.Promise || (from, to, kind) == (F, A, Kind.Write));
+            stage.Delay(static (from, to, kind) => (from, to, kind) == (F, A, Kind.Write));
             stage.Call(F, "SET a first").ShouldBe("+OK");
-            stage.Call(A, "SET a retried").ShouldBeEmpty();
-            stage.Delay(static (from, _, kind) => from == A && kind == Kind.Write);
             stage.Freeze(F);
-            stage.Cluster.WallMs += 20;
-            stage.Call(B, "SET a last").ShouldBe("+OK");
-            stage[A].TakeOutput().ShouldBeEmpty();
-            stage.Delay(static (_, to, _) => to == F);
+            stage.Call(A, "SET a retried").ShouldBeEmpty();
 
             stage.Await(A, WaitMsMax).ShouldBe("+OK");
-            stage.Call(A, "GET a").ShouldBe("$4 last");
+            stage.Cluster.Elapse(300);
+            stage.Call(A, "GET a").ShouldBe("$7 retried");
         }
     }
 
     /// <summary>
-    /// As above, but the newest SET comes from F and reaches only B. Only F knows whether it has accepted the retry, so
-    /// A cannot answer yet. Repeating the SET instead could undo the newest one.
+    /// A's SET loses to a newer version, and a still newer SET from F reaches only B. Only F knows whether it has
+    /// accepted A's, so A cannot answer yet. Repeating the SET instead could undo the newest one.
     /// </summary>
     [Fact]
     public void A_retried_SET_that_only_one_replica_has_overwritten_waits_for_the_frozen_peer()

@@ -202,7 +202,7 @@ public class ReplicationTests
         _cluster[0].Call("put", "k", "early").ShouldBe("+OK");
         _cluster.WallMs = wall;
         _cluster.Cut(2, 0);
-        _cluster[2].Call("put", "k", "late").ShouldBe("+OK");
+        _cluster[2].CallAndWait("put", "k", "late").ShouldBe("+OK");
         _cluster.Events.ShouldContain(nodeEvent => nodeEvent.Kind == NodeEventKind.Restamped);
         _cluster.Heal(0, 2);
         _cluster.Heal(2, 0);

@@ -1,5 +1,7 @@
 using Torc.Core.Maps;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
+using Torc.Tests.Architecture;
 using Torc.Tests.Node.Replication.HotKeys;
 
 namespace Torc.Tests.Node.Replication.Shards;
@@ -10,6 +12,32 @@ namespace Torc.Tests.Node.Replication.Shards;
 /// </summary>
 public sealed class WriteRouteTests
 {
+    [Fact]
+    public void The_table_in_the_architecture_page_gives_the_route_for_all_facts()
+    {
+        const int Facts = 5;
+        string[][] rows = [.. Repository.Read("docs/ARCHITECTURE.md").Split('\n')
+            .SkipWhile(static line => !line.StartsWith(
+                "| Update | May propose | Coordinator | Needs Paxos | One replica |", StringComparison.Ordinal))
+            .Skip(2).TakeWhile(static line => line.StartsWith('|'))
+            .Select(static line => line.Split('|', StringSplitOptions.TrimEntries)[1..^1])];
+        HashSet<string[]> used = [];
+        for (int bits = 0; bits < 1 << Facts; bits++)
+        {
+            bool[] values = [.. Enumerable.Range(0, Facts).Select(fact => ((bits >> fact) & 1) == 1)];
+            string[] row = rows.First(cells => values.Zip(cells)
+                .All(static pair => pair.Second == "" || pair.Second == (pair.First ? "yes" : "no")));
+            var facts = new WriteFacts(values[0], values[1], values[2], values[3], values[4]);
+            var counters = new WriteCounters();
+
+            counters.Count(WriteRoutes.Choose(facts));
+
+            counters.Routes.Single(static route => route.Count > 0).Route.ShouldBe(row[^1].Trim('`'), $"{facts}");
+            used.Add(row);
+        }
+        used.Count.ShouldBe(rows.Length);
+    }
+
     [Theory]
     [InlineData(1, "SET k v", "only_replica=1")]
     [InlineData(1, "INCR k", "only_replica=1")]
