@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
-"""A lock with a fencing token, a leader, a unique name and a transfer, in a linearizable database.
+"""A lock with a fencing token, a leader, a unique name and a transfer.
 docs/guides/recipes.md explains them.
 
-    torc database --db 1 --policy linearizable
-    python3 samples/Recipes/recipes.py redis://127.0.0.1:6379/1
+    python3 samples/Recipes/recipes.py redis://127.0.0.1:6379
 """
 import sys
 import time
@@ -90,4 +89,4 @@ def show(torc: Any, run: str) -> None:
 
 
 if __name__ == "__main__":
-    show(redis.Redis.from_url(sys.argv[1] if len(sys.argv) > 1 else "redis://127.0.0.1:6379/1", decode_responses=True), uuid.uuid4().hex)
+    show(redis.Redis.from_url(sys.argv[1] if len(sys.argv) > 1 else "redis://127.0.0.1:6379", decode_responses=True), uuid.uuid4().hex)

@@ -25,10 +25,12 @@ public sealed class PolicyTests(ITestOutputHelper output)
             "linearizable").ShouldSucceed().Output.ShouldBe("Database 1 has the conflict policy linearizable.\n");
         RunKeyspaceCommand(cluster[1], "2", "--policy", "siblings").ShouldSucceed();
 
-        Tool.Run(Tool.Python, "-B", Checkout.Sub("samples/Recipes/recipes.py"), $"redis://127.0.0.1:{cluster[2].Port}/1").ShouldSucceed().Output
-            .ShouldBe(File.ReadAllText(Checkout.Sub("docs/guides/recipes.md")).Split("redis://127.0.0.1:6379/1\n")[1].Split("```")[0]);
-        RunKeyspaceCommand(cluster[2], "1", "--policy", "lww").Errors.ShouldContain("only an empty database can change its policy");
+        Tool.Run(Tool.Python, "-B", Checkout.Sub("samples/Recipes/recipes.py"), $"redis://127.0.0.1:{cluster[2].Port}")
+            .ShouldSucceed().Output.ShouldBe(File.ReadAllText(Checkout.Sub("docs/guides/recipes.md"))
+                .Split("redis://127.0.0.1:6379\n")[1].Split("```")[0]);
         IncrementConcurrently(cluster);
+        RunKeyspaceCommand(cluster[2], "1", "--policy", "lww").Errors
+            .ShouldContain("only an empty database can change its policy");
 
         using RespClient client = Connect(cluster[0], "2");
         (client.Text("TORC.PUT", "cart", "milk"), client.Text("TORC.PUT", "cart", "eggs"), client.Text("TORC.PUT", "single", "tea")).ShouldBe(("1", "2", "1"));
