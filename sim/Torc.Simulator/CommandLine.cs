@@ -55,6 +55,8 @@ public sealed record CommandLine
                               INCR, APPEND, SET NX and GETDEL
           --day               instead: run the autoscaler for 24 hours of rising and falling load, with node kills
           --active-active     instead: sites write an active-active database for 10 s, under cuts and node faults
+          --sick-node         instead: make one node distant, slow, hung or frozen, and compare the progress of the
+                              other nodes' clients with that beside a dead node; 36 seeds cover all faults and loads
           --failover          instead: lose one of two data centers under load, fail over, and fail back
           --large-cluster N   instead: form a cluster of N nodes (8 to 1024), load it, and silence and repair one node
           --capacity 3,10     instead: find the request rate that clusters of these sizes handle within a p99 latency
@@ -113,6 +115,9 @@ public sealed record CommandLine
 
     /// <summary>The cluster sizes to measure with <see cref="Recovery.RecoveryRun"/>.</summary>
     public IReadOnlyList<int> RecoverySizes { get; init; } = [];
+
+    /// <summary>Each seed is a <see cref="SickNodes.SickNodeRun"/>.</summary>
+    public bool HasSickNode { get; init; }
 
     /// <summary>Each seed is an <see cref="ActiveActive.ActiveActiveRun"/>.</summary>
     public bool IsActiveActive { get; init; }
@@ -262,6 +267,7 @@ public sealed record CommandLine
         "--every-route" => this with { NeedsEveryRoute = true },
         "--upgrade" => this with { Upgrade = true },
         "--day" => this with { Day = true },
+        "--sick-node" => this with { HasSickNode = true },
         "--failover" => this with { Failover = true },
         "--node-down" => this with { Capacity = Capacity with { HasNodeDown = true } },
         "--any-node" => this with { Capacity = Capacity with { GoesToOwner = false } },

@@ -82,6 +82,12 @@ public enum NodeEventKind
     /// <summary>This node's disk is no longer slow. Count: the sync time in milliseconds.</summary>
     DiskFast,
 
+    /// <summary>This node is far from the others in its data center. Count: the round trip in milliseconds.</summary>
+    Distant,
+
+    /// <summary>This node is no longer distant.</summary>
+    Near,
+
     /// <summary>An expired row was turned into a delete.</summary>
     Expired,
 

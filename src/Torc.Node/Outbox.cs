@@ -149,6 +149,23 @@ public sealed class Outbox
     /// <summary>Makes the replies and gated frames wait until the log is durable up to this offset.</summary>
     public void RequireDurable(long logOffset) => RequiredLogOffset = Math.Max(RequiredLogOffset, logOffset);
 
+    /// <summary>Appends everything in a later outbox that waits for the log.</summary>
+    internal void AddGated(Outbox later)
+    {
+        RequireDurable(later.RequiredLogOffset);
+        KeyEvents.Write(later.KeyEvents.Written);
+        foreach (ushort node in later.GatedNodes)
+        {
+            WhenDurable(node).AddFrames(later.GatedFrames(node));
+            WhenDurable(node).ShrinkAfterUse();
+        }
+        foreach (SessionReply reply in later.Replies)
+        {
+            Replies.Add(reply with { Start = ReplyBytes.Length });
+            ReplyBytes.Write(later.ReplyBytes.Written.Slice(reply.Start, reply.Length));
+        }
+    }
+
     internal void WakeBy(long micros) => WakeMicros = Math.Min(micros, WakeMicros ?? micros);
 
     public void Clear()

@@ -462,6 +462,21 @@ public sealed class TorcNode
         return (meanMicros, latestMicros);
     }
 
+    /// <summary>How long the oldest unfinished sync that any shard waits for has run. Thread-safe.</summary>
+    public long RunningSyncMicros
+    {
+        get
+        {
+            long micros = 0;
+            foreach (Shard? shard in _shards)
+                micros = Math.Max(micros, shard?.SyncTime.RunningMicros ?? 0);
+            return micros;
+        }
+    }
+
+    /// <summary>The bytes that the shards have sent to peers so far.</summary>
+    internal long SentPeerBytes => _shards.Sum(static shard => shard?.SentPeerBytes ?? 0);
+
     /// <summary>Whether any shard stores hints for other nodes.</summary>
     public bool HasHints
     {

@@ -624,6 +624,12 @@ public sealed unsafe class ShardStore : IDisposable
 
     private bool MustSync => _maintainer.WaitsForSync || DurableOffset < _requestedSyncOffset;
 
+    /// <summary>Whether a group of <see cref="BeginFlush"/> or <see cref="BeginWrite"/> has not ended yet.</summary>
+    public bool IsWriting => _log.IsWriting;
+
+    /// <summary>Whether a group that syncs has not ended yet.</summary>
+    public bool IsSyncing => _log.IsSyncing;
+
     /// <summary>After <see cref="FlushGroup.Run"/>: advances <see cref="WrittenOffset"/> and <see cref="DurableOffset"/>.</summary>
     public void EndFlush(FlushGroup group) => _log.EndFlush(group);
 

@@ -6,6 +6,7 @@ using Torc.Simulator.Failovers;
 using Torc.Simulator.Feeds;
 using Torc.Simulator.Paging;
 using Torc.Simulator.Runs;
+using Torc.Simulator.SickNodes;
 
 namespace Torc.Simulator.Batches;
 
@@ -71,6 +72,11 @@ public sealed class SeedBatch(CommandLine line, TextWriter output)
         {
             (bool hasPassed, string report) = FailoverRun.Run(seed, options.Defect);
             return new SeedOutcome(hasPassed, report);
+        }
+        if (options.HasSickNode || SickNodeRun.Exercises(options.Provoked))
+        {
+            SickNodeResult sick = SickNodeRun.Run(SickNodePlan.Draw(seed) with { Defect = options.Defect });
+            return new SeedOutcome(sick.Violations.Count == 0, sick.Report());
         }
         if (options.IsActiveActive)
         {

@@ -64,6 +64,11 @@ internal sealed class ShardHost
         PerformGated(outbox);
         StartFlush();
         _host.Deliver(bytesOfReady, ready);
+        if (!Shard.HasSyncTimedOut)
+            return;
+        Outbox errors = _host.RentOutbox();
+        _gate.FailReplies(errors, _host.Return);
+        DeliverReplies(errors);
     }
 
     /// <summary>Starts the store's next maintenance task, if there is one. Called on each tick.</summary>

@@ -64,6 +64,7 @@ internal abstract class FrameTampering
         >= Defect.ProposalStoredFirst and <= Defect.ProposalOvertaken => new BrokenProposals(defect),
         >= Defect.ChainBaseIgnored and <= Defect.SiteVoteAfterWipe => new BrokenSiteRounds(defect),
         Defect.FallbackKeepsVersion => new ReusedVersions(),
+        Defect.SicknessNotReported => new HiddenSickness(),
         Defect.RetryProposed => new ProposedRetries(),
         Defect.HoldsNotConfirmed or Defect.HoldsNotReleased => new BrokenHolds(defect),
         >= Defect.RequestRecordNotWritten and <= Defect.OtherSettingsAccepted => new BrokenEnvelopes(defect),

@@ -510,4 +510,7 @@ public enum Defect
 
     /// <summary>The outboxes of a dropped feed are not deleted.</summary>
     DropLeavesOutboxes,
+
+    /// <summary>Heartbeats do not say that their sender is distant, or that its disk is slow or has hung.</summary>
+    SicknessNotReported,
 }

@@ -6,6 +6,7 @@ using Torc.Core.Membership;
 using Torc.Core.Replication;
 using Torc.Node;
 using Torc.Node.Cluster.Control;
+using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Simulator.Absences;
 using Torc.Simulator.BlockingPops;
@@ -315,6 +316,7 @@ public sealed class SimulationRun
     private bool IsHealthy() => _queue.NowMicros >= _plan.DurationMicros + DelayedMessageMicrosMax
         && _machines.Members.All(static machine => machine.Host?.Node.View is { Map: { } map } view
             && view.Peers.All(peer => peer.Responsiveness == Responsiveness.Responsive
+                && peer.Sickness is Sickness.None or Sickness.SlowDisk
                 && Enumerable.Range(0, map.PartitionCount).All(partition =>
                     !map.IsReplica(partition, peer.Node.Id) || view.IsPeerInSync(peer.Node.Id, partition))));
 

@@ -288,6 +288,12 @@ public static class ClusterLevel
     /// <summary>From this level on a replica can be asked whether it has ever stored a plain write.</summary>
     public const byte RememberedWrites = 10;
 
+    /// <summary>From this level on replicas keep the replies that are too long to be recorded in a row.</summary>
+    public const byte LongReplies = 10;
+
+    /// <summary>From this level on heartbeats say whether their sender is distant, or its disk has hung.</summary>
+    public const byte SickNodes = 10;
+
     /// <summary>From this level on a scan sends its pattern to the other replicas.</summary>
     public const byte ScanPatterns = 10;
 

@@ -464,6 +464,15 @@ internal sealed class ShardCommitter
             ReplyDelivery.Start(_host, turn.Outbox, (EventLoop?)turn.State);
     }
 
+    /// <summary>Answers the held replies with errors. Call it only from the thread that runs the turns.</summary>
+    internal void FailHeldReplies()
+    {
+        Outbox errors = _parts.Outboxes.Rent();
+        lock (_releasing)
+            _gate.FailReplies(errors, _parts.Outboxes.Return);
+        _host.Deliver(errors);
+    }
+
     private bool TryRelease(out HeldTurn turn)
     {
         lock (_releasing)

@@ -302,6 +302,8 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
                 (isBehind, wantsPages) = (Store.Cache.IsBehind, Store.Cache.NeedsPrefault);
             }
             Perform(outbox, appended);
+            if (_shard.HasSyncTimedOut)
+                Committer.FailHeldReplies();
             if (wantsPages || _maintenance.IsDue(appended))
                 _maintenance.Wake();
             if (isBehind && _home is not null && Interlocked.Exchange(ref _isEvictionQueued, 1) == 0)

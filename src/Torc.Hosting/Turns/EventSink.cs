@@ -78,6 +78,12 @@ internal sealed class EventSink(ILogger log)
             case NodeEventKind.DiskFast:
                 _log.DiskFast(nodeEvent.Count);
                 break;
+            case NodeEventKind.Distant:
+                _log.Distant(nodeEvent.Count);
+                break;
+            case NodeEventKind.Near:
+                _log.Near();
+                break;
             case NodeEventKind.PeerUp:
                 _log.PeerUp(nodeEvent.Node);
                 break;

@@ -63,6 +63,14 @@ internal static partial class LogMessages
         "the disk is no longer slow compared with those of other nodes: a sync takes {Millis} ms")]
     internal static partial void DiskFast(this ILogger log, int millis);
 
+    [LoggerMessage(884, LogLevel.Warning,
+        "this node is far from the others in its data center: a round trip takes {Millis} ms. Other nodes take over "
+        + "this node's work where they can")]
+    internal static partial void Distant(this ILogger log, int millis);
+
+    [LoggerMessage(885, LogLevel.Information, "this node is no longer far from the others in its data center")]
+    internal static partial void Near(this ILogger log);
+
     [LoggerMessage(11, LogLevel.Information, "node {Node} is up")]
     internal static partial void PeerUp(this ILogger log, int node);
 

@@ -26,6 +26,8 @@ namespace Torc.Services.Monitoring;
 /// </remarks>
 internal sealed class NodeReport(SettingValues settings, RespListener listener, NodeTls tls, Exposure exposure) : INodeReport
 {
+    private const long HungSyncMicrosMin = 2_000_000;
+
     private volatile NodeHost? _host;
     private volatile bool _wasInSync; // all replicas have been in sync at some point since startup
     private NodeMonitor? _monitor;
@@ -36,8 +38,22 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
     internal Exposure Exposure => exposure;
 
     public string? NotReadyBecause => StartProblem ?? (Host is { View: { Membership: MembershipState.Member } view } host
-        ? PeerReadiness.Unservable(view, host.Parts.Node.IsInSyncHere)
+        ? PeerReadiness.Unservable(view, host.Parts.Node.IsInSyncHere) ?? SicknessOf(host.Parts.Node)
         : null);
+
+    /// <summary>
+    /// A disk that is only slow is no reason to be unready, because the node's clients do not wait for it. Neither
+    /// is a hang that the other nodes share, because clients have nowhere better to go.
+    /// </summary>
+    private static string? SicknessOf(TorcNode node)
+    {
+        if (node.RunningSyncMicros is >= HungSyncMicrosMin and long micros && node.View.HasSlowDisk(node.View.Self))
+            return $"its disk has not finished a sync for {micros / 1_000_000} s; check the disk, or stop the node";
+        return node.View.IsDistant(node.View.Self)
+            ? "it is far from the other nodes in its data center: a round trip takes "
+                + $"{node.Control.RoundTripMicros / 1_000} ms; check its network and its load"
+            : null;
+    }
 
     /// <summary>
     /// The first unmet readiness condition, ignoring the availability of individual partitions. <c>/startz</c> must not

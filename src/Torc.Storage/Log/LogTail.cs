@@ -288,6 +288,10 @@ internal sealed class LogTail : IDisposable
         return _writer;
     }
 
+    public bool IsWriting => _isWriting;
+
+    public bool IsSyncing => _isSyncing;
+
     /// <summary>See <see cref="ShardStore.BeginWrite"/>.</summary>
     public FlushGroup? BeginWrite()
     {

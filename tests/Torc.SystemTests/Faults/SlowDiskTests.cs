@@ -30,18 +30,10 @@ public sealed class SlowDiskTests(ITestOutputHelper output)
         Load(cluster, MeasurementTime);
         TimeSpan before = Percentile99(Load(cluster, MeasurementTime));
         TimeSpan withDelay;
-        Process tracer = DelaySyncs(cluster[slow].Process.Id);
-        try
+        using (new DelayedSyncs(cluster[slow], TimeSpan.FromMilliseconds(DelayMs)))
         {
             Load(cluster, DetectionTime);
             withDelay = Percentile99(Load(cluster, MeasurementTime));
-        }
-        finally
-        {
-            // strace detaches from the node when it exits.
-            Signals.Send(tracer.Id, Signals.Terminate);
-            tracer.WaitForExit(Wait.Timeout).ShouldBeTrue();
-            tracer.Dispose();
         }
         Figures.Report(output, $"syncs of node {slow} of three take {DelayMs} ms longer: "
             + "p99 of SET, GET and INCR at quorum, over clients of all nodes, "
@@ -81,22 +73,5 @@ public sealed class SlowDiskTests(ITestOutputHelper output)
     {
         Array.Sort(latencies);
         return latencies[latencies.Length * 99 / 100];
-    }
-
-    /// <summary>Attaches strace to every thread of a process so that each sync returns late.</summary>
-    private static Process DelaySyncs(int processId)
-    {
-        var start = new ProcessStartInfo(
-            Tool.Find("strace"), ["-f", "-p", $"{processId}", "-o", "/dev/null", "-e", "trace=fdatasync,fsync",
-                "-e", $"inject=fdatasync,fsync:delay_exit={DelayMs * 1_000}"])
-        {
-            RedirectStandardError = true,
-        };
-        Process tracer = Process.Start(start)!;
-        string? attached = tracer.StandardError.ReadLine();
-        attached.ShouldNotBeNull();
-        attached.ShouldContain("attached", Case.Insensitive);
-        _ = tracer.StandardError.ReadToEndAsync();
-        return tracer;
     }
 }

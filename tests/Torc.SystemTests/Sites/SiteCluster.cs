@@ -26,7 +26,6 @@ internal sealed class SiteCluster : IDisposable
 
     internal SiteCluster(string replicationFactor, ITestOutputHelper output)
     {
-        File.Exists(Checkout.Sub(Proxy)).ShouldBeTrue("run dotnet build -c Release bench/Torc.DelayProxy");
         string[] siteOf = [.. replicationFactor.Split(',').Select(static part => part.Split(':'))
             .SelectMany(static part => Enumerable.Repeat(part[0], int.Parse(part[1])))];
         _output = output;
@@ -41,7 +40,7 @@ internal sealed class SiteCluster : IDisposable
         }
         Sites = [.. Nodes.GroupBy(node => siteOf[node.Id], static (name, nodes) => new Site(name, [.. nodes]))];
         IEnumerable<string> routes = Nodes.Select(node => $"{ProxyPort(node)}:{node.PeerPort}:{siteOf[node.Id]}");
-        _proxy = new ScriptClient(["dotnet", Checkout.Sub(Proxy)], routes);
+        _proxy = StartProxy(routes);
     }
 
     /// <summary>Runs before a site is killed or cut off.</summary>
@@ -50,6 +49,13 @@ internal sealed class SiteCluster : IDisposable
     internal Site[] Sites { get; }
 
     internal TorcNode[] Nodes => _cluster.Nodes;
+
+    /// <summary>Starts the delay proxy with routes of the form LISTEN_PORT:TARGET_PORT:SITE.</summary>
+    internal static ScriptClient StartProxy(IEnumerable<string> routes)
+    {
+        File.Exists(Checkout.Sub(Proxy)).ShouldBeTrue("run dotnet build -c Release bench/Torc.DelayProxy");
+        return new ScriptClient(["dotnet", Checkout.Sub(Proxy)], routes);
+    }
 
     /// <summary>
     /// Waits until a failover or failback is allowed. It is refused until the lost site's nodes are considered dead, or

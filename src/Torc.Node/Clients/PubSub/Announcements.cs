@@ -86,7 +86,7 @@ internal sealed class Announcements(Topics topics)
         foreach ((ushort node, Listener listener) in _listeners)
         {
             bool isClosing = view.UsesLinksOnDemand && closing.Contains(node, _linkNumbers[node]);
-            if ((listener.Acknowledged < number || isClosing) && view.IsUp(node) && !view.IsStalled(node))
+            if ((listener.Acknowledged < number || isClosing) && view.IsUp(node) && !view.IsSilent(node))
                 return false;
         }
         foreach (PeerState peer in view.UsesLinksOnDemand ? view.Peers : [])

@@ -127,8 +127,7 @@ internal sealed class TaskLayout
                 continue;
             bool isFar = Map.DataCenterOf(node) != Map.DataCenterOf(_view.Self);
             int distance = node == _view.Self ? -1 : _view.PeerOf(node)!.Distance;
-            bool isSlow = _refusals?.Slow.Contains(node) == true
-                || _view.PeerOf(node) is { Responsiveness: not Responsiveness.Responsive };
+            bool isSlow = _refusals?.Slow.Contains(node) == true || _view.PeerOf(node) is { IsAvoided: true };
             (bool, bool, int, int, ushort) rank =
                 (isSlow, isFar, loads?.GetValueOrDefault(node) ?? 0, distance, (ushort)(node - _view.Self));
             if (best < 0 || rank.CompareTo(bestRank) < 0)

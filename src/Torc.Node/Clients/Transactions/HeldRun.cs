@@ -267,7 +267,13 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     public void RunAgain()
     {
         ReleaseAll();
-        if (++_attempts >= AttemptsMax)
+        // A distant node loses every race for a busy key, and each attempt takes it several long round trips.
+        bool isHopeless = Session.View.IsDistant(Session.View.Self) && Session.Now.MonotonicMicros
+            - transaction.StartedMicros > Session.Node.Options.OperationTimeoutMs * Instant.MicrosPerMs / 2;
+        if (isHopeless)
+            transaction.ReportFailure(
+                "BUSY this node is too far from the others to get the transaction's keys; use another node"u8);
+        else if (++_attempts >= AttemptsMax)
             transaction.ReportFailure(
                 "BUSY the transaction kept losing its locks because coordinators were too slow; try again later"u8);
         else if (_attempts > ImmediateRetriesMax)

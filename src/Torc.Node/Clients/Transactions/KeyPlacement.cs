@@ -15,6 +15,8 @@ internal struct KeyPlacement(TorcNode node, ClusterMap map)
     private int _firstPartition = -1;
     private bool _spansPartitions, _spansShards;
 
+    public bool IsNodeSick { get; } = node.View.IsSelfSick;
+
     public readonly bool HasKeys => _firstPartition >= 0;
 
     /// <summary>The route to follow, or null. If the keys have several, all nodes prefer the same one.</summary>
@@ -28,9 +30,10 @@ internal struct KeyPlacement(TorcNode node, ClusterMap map)
 
     /// <summary>
     /// The partition that determines the transactions' home: the route's partition or, without a route, the one that
-    /// contains all their keys. Null if there is neither.
+    /// contains all their keys. Null if there is neither, unless this node is sick and so needs another to run them.
     /// </summary>
-    public readonly ushort? HomePartition => Route?.Partition ?? (_spansPartitions ? null : (ushort)_firstPartition);
+    public readonly ushort? HomePartition =>
+        Route?.Partition ?? (_spansPartitions && !IsNodeSick ? null : (ushort)_firstPartition);
 
     public void ConsiderRoute(HomeRoute? route) => Route = HomeRoute.Better(Route, route);
 

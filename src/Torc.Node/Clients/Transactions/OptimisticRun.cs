@@ -30,12 +30,14 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     private Request _request = null!;
     private int _unknownOutcomes;
     private HomeRoute? _betterRoute;
+    private bool _hasNodeFallenSick;
     private NotificationHandoff _handoff;
 
     private OptimisticRun(List<Transaction> transactions, in KeyPlacement placement, bool isOnlyReplica)
     {
         Route = placement.Route;
         HomePartition = placement.HomePartition;
+        WasPlacedWhileSick = placement.IsNodeSick;
         _transactions = transactions;
         _isOnlyReplica = isOnlyReplica;
         Count = transactions.Count;
@@ -112,6 +114,8 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
                 transaction.OptimisticOutcome = index < CommittedCount ? BatchOutcome.Committed : BatchOutcome.Unknown;
             else if (index == CommittedCount && _betterRoute is not null)
                 transaction.RouteToLargeRow = _betterRoute;
+            else if (_hasNodeFallenSick)
+                continue; // it runs optimistically again, on another node
             else if (index == 0 || (index == CommittedCount && index < Count && !_isOnlyReplica))
                 transaction.OptimisticOutcome = BatchOutcome.Rejected;
         }
@@ -125,6 +129,12 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
             shard.Transactions.RunOnOnlyReplica(this);
         else
             shard.Homes.Run(this);
+    }
+
+    public void OnLogTimedOut()
+    {
+        _unknownOutcomes += CommittedCount;
+        CommittedCount = 0;
     }
 
     public override void DeclareKeys(int index, Workspace workspace) => _transactions[index].DeclareKeys(workspace);
@@ -196,6 +206,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     public override void OnEnded(int unknown)
     {
         _unknownOutcomes = unknown;
+        _hasNodeFallenSick = _shard.View.IsSelfSick && !WasPlacedWhileSick;
         if (_handoff.FinishAndCheckIfLast())
             WriteEvents(_shard.Outbox.KeyEvents);
         // isReady sends the reply without waiting for this shard's log. On the only replica, TryBegin has issued a

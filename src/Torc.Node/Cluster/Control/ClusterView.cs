@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Numerics;
 using Torc.Core.Maps;
 using Torc.Core.Membership;
+using Torc.Node.Cluster.Messages;
 
 namespace Torc.Node.Cluster.Control;
 
@@ -30,10 +31,22 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> Ca
     /// <summary>Whether the peer's status is relayed, and the peer is in this node's data center.</summary>
     public bool IsPresumedNear { get; init; }
 
+    /// <summary>Why the member is much slower than the others, by its own report (<see cref="SickNodes"/>).</summary>
+    public Sickness Sickness { get; init; }
+
     /// <summary>
-    /// Whether the member reported that its disk is slower than the others'. Requests then prefer other replicas.
+    /// Set below cluster level 10, where a slow disk only affects the choice of coordinators. The oldest releases
+    /// report slow disks, but cannot decode the messages that work around a stalled node.
     /// </summary>
-    public bool HasSlowDisk { get; init; }
+    public bool IsSicknessAdvisory { get; init; }
+
+    public bool IsSick => Sickness != Sickness.None && !IsSicknessAdvisory;
+
+    /// <summary>Whether requests should not wait for the member, because it has stopped answering or is sick.</summary>
+    public bool IsStalled => Responsiveness == Responsiveness.Stalled || IsSick;
+
+    /// <summary>Whether the member should get no new work that another can do.</summary>
+    public bool IsAvoided => Responsiveness != Responsiveness.Responsive || IsSick;
 
     /// <summary>
     /// Whether the member reported that it is out of disk space or memory, and so cannot store the writes that it would
@@ -74,16 +87,23 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> Ca
     public int RoutingPenalty => Responsiveness switch
     {
         Responsiveness.Stalled => PenaltyMax,
+        _ when (Sickness & Sickness.HungDisk) != 0 => PenaltyMax,
         Responsiveness.Recovering => Math.Max(ReportedPenalty, 1),
         _ => ReportedPenalty,
     };
 
-    /// <summary>The part of <see cref="RoutingPenalty"/> that the node reports itself, on which all nodes agree.</summary>
-    public int ReportedPenalty => IsStopping ? 3 : HasFullDisk ? 2 : HasSlowDisk ? 1 : 0;
+    /// <summary>
+    /// The part of <see cref="RoutingPenalty"/> on which all nodes agree, and that lasts long enough to redirect
+    /// cluster clients. A disk that stays hung is soon reported as slow too.
+    /// </summary>
+    public int ReportedPenalty => IsStopping ? 4
+        : HasFullDisk ? 3
+        : (Sickness & Sickness.Distant) != 0 ? 2
+        : (Sickness & Sickness.SlowDisk) != 0 ? 1 : 0;
 
     public Responsiveness Responsiveness { get; init; }
 
-    private const int PenaltyMax = 4;
+    private const int PenaltyMax = 5;
 
     /// <summary>
     /// A peer in a site (data center) at least this far away is ranked by its exact round trip, because rounding to a
@@ -134,9 +154,12 @@ public sealed class ClusterView(
     /// <summary>Whether any other member has reported that it is out of space.</summary>
     public bool HasFullPeer { get; } = peers.Any(peer => peer.HasFullDisk && peer.Node.Id != self);
 
-    /// <summary>Whether any peer has stopped answering but does not count as down yet.</summary>
+    /// <summary>Whether any peer that is up has stopped answering or is sick.</summary>
     public bool HasStalledPeer { get; } =
-        peers.Any(static peer => peer is { IsUp: true, Responsiveness: Responsiveness.Stalled });
+        peers.Any(peer => peer is { IsUp: true, IsStalled: true } && peer.Node.Id != self);
+
+    /// <summary>Whether this node is sick, and so hands its clients' commands to other nodes.</summary>
+    internal bool IsSelfSick { get; } = peers.Any(peer => peer.Node.Id == self && peer.IsSick);
 
     /// <summary>The cluster's time, by which deadlines are set and judged.</summary>
     public AgreedClock Clock { get; init; }
@@ -231,10 +254,15 @@ public sealed class ClusterView(
     /// </summary>
     public bool IsAlive(ushort node) => node == Self || PeerOf(node) is { IsAlive: true };
 
-    /// <summary>Whether a peer has stopped answering. It may still count as up.</summary>
-    public bool IsStalled(ushort node) => PeerOf(node) is { Responsiveness: Responsiveness.Stalled };
+    /// <summary>Whether a peer has stopped answering or is sick. It may still count as up.</summary>
+    public bool IsStalled(ushort node) => node != Self && PeerOf(node) is { IsStalled: true };
 
-    public bool HasSlowDisk(ushort node) => PeerOf(node) is { HasSlowDisk: true };
+    /// <summary>Whether a peer answers nothing at all. It may still count as up.</summary>
+    public bool IsSilent(ushort node) => PeerOf(node) is { Responsiveness: Responsiveness.Stalled };
+
+    public bool IsDistant(ushort node) => (PeerOf(node)?.Sickness & Sickness.Distant) > 0;
+
+    public bool HasSlowDisk(ushort node) => (PeerOf(node)?.Sickness & (Sickness.SlowDisk | Sickness.HungDisk)) > 0;
 
     /// <summary>
     /// Returns the routing penalty of a node, which may be this one. A node with a penalty should be avoided if one
@@ -284,7 +312,7 @@ public sealed class ClusterView(
 
     internal static bool IsSameForDecisions(PeerState a, PeerState b) =>
         a.Responsiveness == b.Responsiveness && a.ReportedOutages == b.ReportedOutages && a.IsUp == b.IsUp
-        && a.IsAlive == b.IsAlive && a.HasSlowDisk == b.HasSlowDisk && a.HasFullDisk == b.HasFullDisk
+        && a.IsAlive == b.IsAlive && a.Sickness == b.Sickness && a.IsSick == b.IsSick && a.HasFullDisk == b.HasFullDisk
         && a.IsStopping == b.IsStopping && a.HasHints == b.HasHints && a.Node == b.Node && a.MapEpoch == b.MapEpoch
         && a.LocallyInSync == b.LocallyInSync
         && a.CatchingUp == b.CatchingUp && a.IsRelayed == b.IsRelayed && !HasLatencyChanged(a, b);

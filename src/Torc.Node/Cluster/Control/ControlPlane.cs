@@ -10,8 +10,8 @@
 // There are two failure detectors, because there are two questions. PeerHealth says whether a peer can take requests,
 // which requires an open link with heartbeats, so a broken link gives an immediate no. Gossip says whether the peer is
 // alive at all. Other nodes may still reach it, so there a broken link only triggers a probe.
-// StallDetector reacts much sooner than either, but only makes requests prefer other nodes. In a large cluster,
-// PartialMesh replaces Gossip, and also answers the first question for the peers to which no link is open.
+// StallDetector and SickNodes react much sooner than either, but only make requests prefer other nodes. In a large
+// cluster, PartialMesh replaces Gossip, and also answers the first question for the peers to which no link is open.
 //
 // Heartbeats and PeerReports exchange the nodes' status. A change of the map goes through ChangeCoordinator to
 // MapRegister. See docs/internals/membership.md and docs/internals/topology-changes.md.
@@ -105,6 +105,9 @@ public sealed class ControlPlane
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     } = [];
+
+    /// <summary>The round trip in which this node reaches a majority of its data center, or 0 if unknown.</summary>
+    public long RoundTripMicros => _heartbeats.SickNodes.RoundTripMicros;
 
     internal StallDetector Stalls { get; }
 
@@ -340,7 +343,7 @@ public sealed class ControlPlane
         HandleFormation(_formation.Tick(now), outbox);
         if (_heartbeats.TryBeginRound(now, wasPaused))
         {
-            _heartbeats.AssessDisk(now, wasPaused, outbox);
+            _heartbeats.SickNodes.Assess(now, wasPaused, outbox);
             int rounds = wasPaused ? 1 : _roundsPerRotation;
             foreach (ushort node in _linked)
             {
@@ -816,7 +819,8 @@ public sealed class ControlPlane
             HasHints = _reports.KeepsHints(listed.Id),
             LocallyInSync = _reports.LocallyInSyncOf(listed.Id),
             HasFullDisk = _reports.HasFullDisk(listed.Id),
-            HasSlowDisk = _heartbeats.HasSlowDisk(listed.Id),
+            Sickness = _heartbeats.SickNodes.Of(listed.Id),
+            IsSicknessAdvisory = _mapInUse!.Level < ClusterLevel.SickNodes,
             IsStopping = _heartbeats.IsStopping(listed.Id),
             ReportedOutages = _reports.OutagesReportedBy(listed.Id),
             MapEpoch = listed.Id == _self.Id ? _mapInUse!.Epoch : _reports.ReportedMapEpochOf(listed.Id),

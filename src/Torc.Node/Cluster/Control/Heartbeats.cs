@@ -1,4 +1,4 @@
-using Torc.Core.Membership;
+using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 
 namespace Torc.Node.Cluster.Control;
@@ -11,22 +11,20 @@ namespace Torc.Node.Cluster.Control;
 internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports reports, ClusterClock clock)
 {
     private readonly int _intervalMs = node.Options.HeartbeatIntervalMs;
-    private readonly SlowDisks _slowDisks = new();
     private readonly HashSet<ushort> _stopAcknowledgedBy = []; // peers that acknowledged over their current link
     private readonly Dictionary<ushort, int> _outages = [];
     private readonly Dictionary<ushort, ulong> _sentStatuses = []; // the last status digest sent to each peer
     private long _stoppingSinceMicros = long.MaxValue;
     private long _nextRoundMicros;
-    private long _meanSyncMicros; // from the last round in which any shard synced
     private int _round;
     private ulong _epochOfRound;
 
     public LogPositions Positions { get; } = new(node);
 
+    public SickNodes SickNodes { get; } = new(node);
+
     /// <summary>Whether this node is shutting down.</summary>
     public bool IsSelfStopping => _stoppingSinceMicros != long.MaxValue;
-
-    public bool HasSlowDisk(ushort member) => member == node.Identity.Self.Id ? _slowDisks.IsOwnSlow : _slowDisks.IsSlow(member);
 
     public bool IsStopping(ushort member) => member == node.Identity.Self.Id ? IsSelfStopping : reports.IsStopping(member);
 
@@ -55,21 +53,22 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
 
     public void LinkDown(ushort from)
     {
-        _slowDisks.Forget(from);
+        SickNodes.Forget(from);
         _stopAcknowledgedBy.Remove(from);
         _sentStatuses.Remove(from);
         node.Scaling?.OnLinkDown(from);
     }
 
     /// <summary>
-    /// Starts a round of heartbeats if one is due. One is due at once after this process was paused. In a large
-    /// cluster, one is also due when this node's shards adopt a new map, because peers learn of new maps from
-    /// heartbeats.
+    /// Starts a round of heartbeats if one is due. One is due at once after this process was paused, and when
+    /// its disk hangs or recovers. In a large cluster, one is also due when this node's shards adopt a new map, because
+    /// peers learn of new maps from heartbeats.
     /// </summary>
     public bool TryBeginRound(Instant now, bool wasPaused)
     {
         bool hasNewMap = node.View.UsesLinksOnDemand && node.MapEpochInShards != _epochOfRound;
-        if (now.MonotonicMicros < _nextRoundMicros && !wasPaused && !hasNewMap)
+        bool hasNews = SickNodes.WatchForHang(now) || hasNewMap;
+        if (now.MonotonicMicros < _nextRoundMicros && !wasPaused && !hasNews)
             return false;
         _epochOfRound = node.MapEpochInShards;
         _nextRoundMicros = now.MonotonicMicros + _intervalMs * Instant.MicrosPerMs;
@@ -83,19 +82,6 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     /// </summary>
     public bool IsTurnOf(int peer, int period) => (peer + _round) % period == 0;
 
-    public void AssessDisk(Instant now, bool wasPaused, Outbox outbox)
-    {
-        if (wasPaused)
-            _slowDisks.OnResumed(now);
-        (long meanMicros, long latestMicros) = node.TakeSyncTimes();
-        if (latestMicros > 0)
-            _meanSyncMicros = meanMicros;
-        if (_slowDisks.Evaluate(_meanSyncMicros, latestMicros, now))
-            outbox.Events.Add(new NodeEvent(
-                _slowDisks.IsOwnSlow ? NodeEventKind.DiskSlow : NodeEventKind.DiskFast,
-                Count: (int)(_meanSyncMicros / Instant.MicrosPerMs)));
-    }
-
     public void OnHeartbeat(ushort from, in HeartbeatMessage heartbeat, Outbox outbox)
     {
         // Reject a process that has been replaced by another one with a copy of its data directory.
@@ -106,7 +92,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
         }
         reports.Record(from, heartbeat);
         Positions.Record(from, heartbeat.Log);
-        _slowDisks.OnReport(from, heartbeat.SyncMicros, heartbeat.HasSlowDisk);
+        SickNodes.OnHeartbeat(from, heartbeat);
     }
 
     public void OnEcho(ushort from, in HeartbeatMessage echo, Outbox outbox)
@@ -143,7 +129,8 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
 
     private static ulong DigestOf(in HeartbeatMessage status) => StableHash.Combine(
         StableHash.Combine(status.MapEpoch, StableHash.Hash64(status.CatchingUpBits)),
-        StableHash.Combine((ulong)status.StatusFlags, StableHash.Hash64(status.LocallyInSyncBits)));
+        StableHash.Combine(
+            (ulong)(status.StatusFlags | ((int)status.Sickness << 8)), StableHash.Hash64(status.LocallyInSyncBits)));
 
     private HeartbeatMessage Status()
     {
@@ -152,8 +139,9 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
         return new HeartbeatMessage
         {
             MapEpoch = epoch,
-            SyncMicros = _meanSyncMicros,
-            HasSlowDisk = _slowDisks.IsOwnSlow,
+            SyncMicros = SickNodes.SyncMicros,
+            RoundTripMicros = node.View.Map?.Level >= ClusterLevel.SickNodes ? SickNodes.RoundTripMicros : null,
+            Sickness = SickNodes.Own,
             HasHints = node.HasHints,
             HasFullDisk = node.HasFullDisk,
             IsStopping = IsSelfStopping,

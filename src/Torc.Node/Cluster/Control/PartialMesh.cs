@@ -141,7 +141,8 @@ internal sealed class PartialMesh(
             HasHints = status.HasHints,
             LocallyInSync = status.LocallyInSync,
             HasFullDisk = status.HasFullDisk,
-            HasSlowDisk = status.HasSlowDisk,
+            Sickness = status.Sickness,
+            IsSicknessAdvisory = node.View.Map?.Level < ClusterLevel.SickNodes,
             IsStopping = status.IsStopping,
             MapEpoch = status.MapEpoch,
         };

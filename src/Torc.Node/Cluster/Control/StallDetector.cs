@@ -37,6 +37,10 @@ internal sealed class StallDetector(NodeOptions options)
     /// <summary>The usual round trip to a peer, without its pauses; 0 until it is measured.</summary>
     public int RoundTripMsOf(ushort node) => (int)((Find(node)?.RoundTripMicros ?? 0) / Instant.MicrosPerMs);
 
+    /// <summary>The latest round trip to each linked peer that has answered.</summary>
+    public IEnumerable<(ushort Node, long Micros)> LatestRoundTrips =>
+        from peer in _linked where peer.RoundTripMicros > 0 select (peer.Node, peer.LatestRoundTripMicros);
+
     /// <summary>The peer was sent a message that it is likely to answer.</summary>
     public void OnAsked(ushort node, Instant now)
     {
@@ -107,6 +111,7 @@ internal sealed class StallDetector(NodeOptions options)
         if (Find(node) is not { } peer)
             return;
         OnAnswered(node, now);
+        peer.LatestRoundTripMicros = micros;
         long rise = Math.Min(micros - peer.RoundTripMicros, _stallMicros) / RoundTripSmoothing;
         peer.RoundTripMicros = peer.RoundTripMicros == 0 || micros < peer.RoundTripMicros
             ? Math.Max(micros, 1)
@@ -242,5 +247,6 @@ internal sealed class StallDetector(NodeOptions options)
         public long TrustedMicros; // the last tick at which the peer was not suspected
         public long SlowMicros; // the last tick at which a ping was overdue
         public long RoundTripMicros; // 0 until it is measured
+        public long LatestRoundTripMicros;
     }
 }

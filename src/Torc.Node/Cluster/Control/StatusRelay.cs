@@ -74,7 +74,7 @@ internal sealed class StatusRelay(TorcNode node, Func<ushort, Instant, bool> isH
 
     private RelayedStatus StatusOf(PeerState peer) => new(peer.MapEpoch, peer.CatchingUp.IsEmpty ? [] : peer.CatchingUp)
     {
-        HasSlowDisk = peer.HasSlowDisk,
+        Sickness = peer.Sickness,
         HasHints = peer.HasHints,
         LocallyInSync = peer.LocallyInSync,
         IsStopping = peer.IsStopping,

@@ -12,7 +12,8 @@ namespace Torc.Node.Cluster.Messages;
 /// (microseconds, recent mean) | flags u8 (1: slow disk, 2: has hints, 4: stopping, 8: full disk, upper four bits:
 /// outages) | newest level u8 | log position | catching-up bits blob | behind bits blob</c>. See
 /// <see cref="LogPosition"/> for the log position. From cluster level 9 on, a blob of <see cref="LocallyInSyncBits"/> follows
-/// unless it is empty and last. From level 10 on, an echo may end with <see cref="AgreedOffsets"/>, as two i64.
+/// unless it is empty and last. From level 10 on, an echo may continue with <see cref="AgreedOffsets"/>, as two i64,
+/// and every heartbeat ends with <c>sickness u8 | round trip u32 (microseconds)</c>.
 /// </remarks>
 public readonly ref struct HeartbeatMessage
 {
@@ -21,6 +22,7 @@ public readonly ref struct HeartbeatMessage
     private const int StoppingFlag = 4;
     private const int FullDiskFlag = 8;
     private const int OutagesShift = 4;
+    private const int OffsetsBytes = 2 * sizeof(long);
 
     public long SentMicros { get; init; }
 
@@ -35,8 +37,13 @@ public readonly ref struct HeartbeatMessage
     /// <summary>How long replies wait for an fsync of the log at the sender.</summary>
     public long SyncMicros { get; init; }
 
-    /// <summary>The sender's disk is slow compared with those of its peers.</summary>
-    public bool HasSlowDisk { get; init; }
+    /// <summary>
+    /// The round trip in which the sender reaches a majority of its data center. Null below cluster level 10.
+    /// </summary>
+    public long? RoundTripMicros { get; init; }
+
+    /// <summary>The sender's verdict on itself. Without a round trip, only a slow disk is sent.</summary>
+    public Sickness Sickness { get; init; }
 
     /// <summary>The sender has no space left for writes, on its disk or, without one, in its memory.</summary>
     public bool HasFullDisk { get; init; }
@@ -82,7 +89,7 @@ public readonly ref struct HeartbeatMessage
     /// </summary>
     public ReadOnlySpan<byte> LocallyInSyncBits { get; init; }
 
-    internal int StatusFlags => (HasSlowDisk ? SlowDiskFlag : 0) | (HasHints ? HintsFlag : 0)
+    internal int StatusFlags => (Sickness.HasFlag(Sickness.SlowDisk) ? SlowDiskFlag : 0) | (HasHints ? HintsFlag : 0)
         | (IsStopping ? StoppingFlag : 0) | (HasFullDisk ? FullDiskFlag : 0);
 
     public void Write(PeerBuffer to, PeerMessageKind kind)
@@ -97,12 +104,17 @@ public readonly ref struct HeartbeatMessage
         Log.Encode(body);
         body.WriteBlob(CatchingUpBits);
         body.WriteBlob(BehindBits);
-        if (!LocallyInSyncBits.IsEmpty || AgreedOffsets is not null)
+        if (!LocallyInSyncBits.IsEmpty || AgreedOffsets is not null || RoundTripMicros is not null)
             body.WriteBlob(LocallyInSyncBits);
         if (AgreedOffsets is { } offsets)
         {
             body.WriteInt64(offsets.EarliestMs);
             body.WriteInt64(offsets.LatestMs);
+        }
+        if (RoundTripMicros is { } roundTripMicros)
+        {
+            body.WriteByte((byte)Sickness);
+            body.WriteUInt32((uint)Math.Min(roundTripMicros, uint.MaxValue));
         }
         to.End();
     }
@@ -120,7 +132,6 @@ public readonly ref struct HeartbeatMessage
             WallMs = wallMs,
             MapEpoch = mapEpoch,
             SyncMicros = syncMicros,
-            HasSlowDisk = (flags & SlowDiskFlag) != 0,
             HasHints = (flags & HintsFlag) != 0,
             HasFullDisk = (flags & FullDiskFlag) != 0,
             IsStopping = (flags & StoppingFlag) != 0,
@@ -130,7 +141,9 @@ public readonly ref struct HeartbeatMessage
             CatchingUpBits = reader.ReadBlob(),
             BehindBits = reader.ReadBlob(),
             LocallyInSyncBits = reader.IsFullyRead ? default : reader.ReadBlob(),
-            AgreedOffsets = reader.IsFullyRead ? null : new EpochRange(reader.ReadInt64(), reader.ReadInt64()),
+            AgreedOffsets = reader.Remaining < OffsetsBytes ? null : new(reader.ReadInt64(), reader.ReadInt64()),
+            Sickness = (Sickness)(reader.IsFullyRead ? flags & SlowDiskFlag : reader.ReadByte()),
+            RoundTripMicros = reader.IsFullyRead ? null : reader.ReadUInt32(),
         };
         return reader.IsFullyRead && message.AgreedOffsets is not { WidthMs: < 0 };
     }

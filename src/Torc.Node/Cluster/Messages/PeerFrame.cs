@@ -160,6 +160,14 @@ public sealed class PeerBuffer(Outbox? owner = null)
         EndMessage();
     }
 
+    /// <summary>Appends the frames of another buffer.</summary>
+    public void AddFrames(ReadOnlySpan<byte> frames)
+    {
+        SealFrame();
+        _bytes.Write(frames);
+        owner?.PeerBytes += frames.Length;
+    }
+
     /// <summary>Seals the open frame and returns all frames, which stay valid until <see cref="Clear"/>.</summary>
     public ReadOnlySpan<byte> Seal()
     {

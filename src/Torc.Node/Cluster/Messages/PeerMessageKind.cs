@@ -88,6 +88,8 @@ public enum PeerMessageKind : byte
     RecordQuery = 65, // asks for the stored results of the transactions in an Envelope
     RecordReply = 66,
 
+    LongReply = 70, // the reply of a forwarded command, if it is too long to be recorded in the row
+
     SeriesSurvey = 77, // a step of deleting commit records
     SeriesSurveyReply = 78,
     SiteVote = 79, // a vote on a write batch, passed on within a data center

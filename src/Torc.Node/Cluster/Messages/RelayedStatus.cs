@@ -11,18 +11,19 @@ namespace Torc.Node.Cluster.Messages;
 /// <remarks>
 /// A <see cref="PeerMessageKind.MemberStatuses"/> message is a series of groups, so that members with the same status
 /// cost two bytes each: <c>count u16 | node IDs u16 | map epoch u64</c>. An epoch of 0 withdraws the status. Any other
-/// is followed by <c>flags u8 (1: slow disk, 2: has hints, 4: stopping, 8: full disk) | cluster port u16 | Sentinel
-/// port u16 and start time i64 | count u16 | partitions that are not in sync, u16 each | count u16 | those of them that
-/// are locally in sync</c>.
+/// is followed by <c>flags u8 (1: slow disk, 2: has hints, 4: stopping, 8: full disk, 16: hung disk, 32: distant) |
+/// cluster port u16 | Sentinel port u16 and start time i64 | count u16 | partitions that are not in sync, u16 each |
+/// count u16 | those of them that are locally in sync</c>. Older versions ignore the flags from 16 on.
 /// </remarks>
 internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> CatchingUp)
 {
     private const int SlowDiskFlag = 1, HintsFlag = 2, StoppingFlag = 4, FullDiskFlag = 8;
+    private const int HungDiskFlag = 16, DistantFlag = 32;
 
     /// <summary>One flag per partition, set if the replica is in sync only within its own data center.</summary>
     public ImmutableArray<bool> LocallyInSync { get; init; } = [];
 
-    public bool HasSlowDisk { get; init; }
+    public Sickness Sickness { get; init; }
 
     public bool HasHints { get; init; } // the member stores writes for nodes that were down
 
@@ -40,7 +41,9 @@ internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Catchi
         to.WriteUInt64(status?.MapEpoch ?? 0);
         if (status is null)
             return;
-        to.WriteByte((byte)((status.HasSlowDisk ? SlowDiskFlag : 0) | (status.HasHints ? HintsFlag : 0)
+        to.WriteByte((byte)((status.Sickness.HasFlag(Sickness.SlowDisk) ? SlowDiskFlag : 0)
+            | (status.Sickness.HasFlag(Sickness.HungDisk) ? HungDiskFlag : 0)
+            | (status.Sickness.HasFlag(Sickness.Distant) ? DistantFlag : 0) | (status.HasHints ? HintsFlag : 0)
             | (status.IsStopping ? StoppingFlag : 0) | (status.HasFullDisk ? FullDiskFlag : 0)));
         to.WriteUInt16((ushort)status.ClusterPort);
         (status.Sentinel ?? new SentinelInfo(0, 0)).Encode(to);
@@ -63,7 +66,9 @@ internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Catchi
         status = new RelayedStatus(epoch, catchingUp)
         {
             LocallyInSync = locallyInSync,
-            HasSlowDisk = (flags & SlowDiskFlag) != 0,
+            Sickness = ((flags & SlowDiskFlag) != 0 ? Sickness.SlowDisk : 0)
+                | ((flags & HungDiskFlag) != 0 ? Sickness.HungDisk : 0)
+                | ((flags & DistantFlag) != 0 ? Sickness.Distant : 0),
             HasHints = (flags & HintsFlag) != 0,
             IsStopping = (flags & StoppingFlag) != 0,
             HasFullDisk = (flags & FullDiskFlag) != 0,

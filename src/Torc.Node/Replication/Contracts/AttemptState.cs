@@ -89,6 +89,9 @@ internal sealed class AttemptState
     /// </summary>
     public IShardWork? Work { get; set; }
 
+    /// <summary>Whether only this node has the reply of an attempt that is in doubt.</summary>
+    public bool HasKeptReplies => _keptReplies is not null;
+
     /// <summary>Keeps the reply of an attempt that is in doubt, if it is a plain write or its reply is long.</summary>
     public void KeepReply(Version attempt, ReadOnlySpan<byte> reply) =>
         (_keptReplies ??= []).Add((attempt, reply.ToArray()));

@@ -10,4 +10,9 @@ internal interface IShardWork
 {
     /// <summary>Starts the work, which answers the request when it has ended.</summary>
     void Start(ShardForExecution shard, Request request);
+
+    /// <summary>Called if the answer is replaced by an error, because the log that it waits for has hung.</summary>
+    void OnLogTimedOut()
+    {
+    }
 }

@@ -131,8 +131,8 @@ internal static class AppliedRequests
         ShardCore shard, Request request, ByteWriter reply, ByteWriter to, Version attempt = default)
     {
         bool fits = reply.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax;
-        RowRequestIds.Write(
-            to, new RowRequestEntry(request.RequestId, shard.Now.WallMs, fits ? reply.Written : default), attempt);
+        ReadOnlySpan<byte> recorded = fits ? reply.Written : shard.LongReplies.Share(request, reply.Written);
+        RowRequestIds.Write(to, new RowRequestEntry(request.RequestId, shard.Now.WallMs, recorded), attempt);
     }
 
     /// <summary>

@@ -10,7 +10,6 @@
 
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
-using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Quorum;
@@ -90,7 +89,7 @@ internal sealed class ChosenVersions
         long farthest = 0;
         foreach (ushort node in operation.Replicas)
         {
-            if (shard.View.PeerOf(node)!.Responsiveness != Responsiveness.Responsive)
+            if (shard.View.PeerOf(node)!.IsAvoided)
                 return 0;
             farthest = Math.Max(farthest, shard.View.PeerOf(node)!.LatencyMicros);
         }

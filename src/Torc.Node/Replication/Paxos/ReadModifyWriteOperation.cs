@@ -31,6 +31,7 @@ using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Holds;
@@ -189,7 +190,10 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (!Shard.KeyGate.Acquire(this))
             return;
         Shard.InDoubt.AssignId(Request);
-        Run(null);
+        if (Router.HandsOver(Shard.View, Request))
+            OnCannotCoordinate();
+        else
+            Run(null);
     }
 
     protected override void OnResume(ColdRead? finished) => Run(finished);
@@ -446,7 +450,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (hasRival && !Request.IsOrderedPerDataCenter && (IsRead || _attempts > 0))
             _yieldsUntilMicros = Shard.Deadline(RivalRoundTrips * Shard.View.SiteRoundTripMs);
         AbandonAttempt();
-        if (!MayCoordinate)
+        KeepLongReply();
+        if (!MayCoordinate || Router.HandsOver(Shard.View, Request))
             OnCannotCoordinate();
         else if (++_attempts % AttemptsAtOnceMax == 0)
             Wait();

@@ -32,6 +32,8 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
 
     public IEnumerable<HoldOperation> All => _byKey.Values.SelectMany(static waiting => waiting);
 
+    public IEnumerable<HoldOperation> On(ulong key) => _byKey.GetValueOrDefault(key) ?? [];
+
     public void Add(HoldOperation operation)
     {
         if (!_byKey.TryGetValue(operation.DbKeyHash, out List<HoldOperation>? waiting))

@@ -3,9 +3,10 @@
 // coordinator is stalled if it has stopped answering but does not count as down yet.
 //
 // The first attempt is not abandoned, because a stall is often short and a hedge cannot always learn the result. A row
-// records the ID and reply of each applied request, but omits long replies. In such a case the client gets the first
-// coordinator's reply instead of TIMEOUT. That reply is used only if no hedge has written. Otherwise it could report
-// that nothing changed, although the hedge has applied the command.
+// records the ID and reply of each applied request, but a long reply may have reached no replica that still answers
+// (LongReplies). In such a case the client gets the first coordinator's reply instead of TIMEOUT. That reply is used
+// only if it matches the row's reference, or no hedge has written. Otherwise it could report that nothing changed,
+// although the hedge has applied the command.
 
 using System.Runtime.InteropServices;
 using Torc.Core.Rows;
@@ -26,6 +27,7 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
     private ushort _node;
     private bool _mayHaveWritten; // a hedge may have applied the first write in the queue
     private bool _hasOvertaken; // an earlier write in the queue ended without the first coordinator's reply
+    private byte[]? _reference; // the first write in the queue was applied, and this refers to its long reply
 
     private ShardForRouting Shard { get; } = shard;
 
@@ -76,6 +78,13 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
     {
         if (_phase != Phase.Sent || from != _node)
             return;
+        if (LongReplies.IsReference(reply.Reply))
+        {
+            _reference = reply.Reply.ToArray();
+            _refusers.Add(from);
+            EndAttempt(NextCoordinator(writes.Peek().KeyRequest!) is null ? Phase.Undecided : Phase.Unsent);
+            return;
+        }
         if (!reply.Refused)
         {
             _hasOvertaken = true;
@@ -119,21 +128,27 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
     /// LPUSH. The reply is then used only if this write's hedge is undecided and the reply is too long for the row to
     /// have recorded it.
     /// </summary>
-    private bool CanUse(byte[]? firstReply) => firstReply is { Length: > 0 } && !_mayHaveWritten
-        && (!_hasOvertaken
-            || (_phase == Phase.Undecided && firstReply.Length > ReadModifyWriteOperation.RecordedReplyBytesMax));
+    private bool CanUse(byte[]? firstReply) => firstReply is { Length: > 0 } && (_reference is not null
+        ? _reference.SequenceEqual(LongReplies.ReferenceTo(firstReply))
+        : !_mayHaveWritten && (!_hasOvertaken
+            || (_phase == Phase.Undecided && firstReply.Length > ReadModifyWriteOperation.RecordedReplyBytesMax)));
 
-    private void Send(Request request)
+    private ushort? NextCoordinator(Request request)
     {
         int node = Router.Coordinator(
             Shard.View, request.RoutedKind, request.Partition, Shard.CanServe(request), request.HasLocalLevel,
             CollectionsMarshal.AsSpan(_refusers));
-        if (node == Router.None || Shard.View.IsStalled((ushort)node))
+        return node == Router.None || Shard.View.IsStalled((ushort)node) ? null : (ushort)node;
+    }
+
+    private void Send(Request request)
+    {
+        if (NextCoordinator(request) is not { } node)
         {
             _refusers.Clear();
             return;
         }
-        _node = (ushort)node;
+        _node = node;
         _phase = Phase.Sent;
         DeadlineMicros = Shard.Deadline(Shard.Options.ForwardTimeoutMs);
         request.MayBeApplied = true;
@@ -162,6 +177,7 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
     {
         EndAttempt(Phase.Unsent);
         _mayHaveWritten = false;
+        _reference = null;
         _refusers.Clear();
         return writes.Dequeue();
     }

@@ -42,6 +42,12 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
     public void End(Request request, bool refused = false, bool isReady = false, UnconfirmedRow? unconfirmed = null)
     {
         shard.InDoubt.OnAnswered(request); // its request ID is no longer in progress
+        (ByteWriter target, int start) = request.Session is null ? (_forwarded, 0) : (shard.Outbox.ReplyBytes, _start);
+        if (shard.LongReplies.Resolve(request, target.Written[start..]) is { } resolved)
+        {
+            target.Truncate(start);
+            target.Write(resolved);
+        }
         if (request.Session is not null)
         {
             Outbox outbox = shard.Outbox;
@@ -85,6 +91,8 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
             return;
         }
         shard.InDoubt.OnAnswered(request);
+        if (shard.LongReplies.Resolve(request, reply) is { } resolved)
+            reply = resolved;
         if (request.IsReplyObserved && NotifyWatchers(request, reply, isReady: true))
             return;
         ByteWriter bytes = shard.Outbox.ReplyBytes;

@@ -46,7 +46,7 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
 
     private const string NotCoordinatorError =
         "UNAVAILABLE this replica cannot coordinate the request, because it is catching up, no longer stores the key, "
-        + "or has a wrong clock; try again";
+        + "is slow, or has a wrong clock; try again";
 
     private const string PausedError =
         "UNAVAILABLE the coordinator was paused and refused the write, because it may be outdated; try again";
@@ -293,9 +293,10 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     }
 
     /// <summary>
-    /// The sender may judge node health differently, so any in-sync replica runs the requests that it is sent.
+    /// The sender may judge node health differently, so any in-sync replica runs the requests that it is sent, unless
+    /// it knows that it is sick.
     /// </summary>
     private bool CanRunForwarded(Request request) =>
         shard.View.Map!.IsReplica(request.Partition, shard.View.Self) && shard.CanServe(request)
-        && (shard.View.MayAssignTimestamps || !request.Spec.IsWrite);
+        && (shard.View.MayAssignTimestamps || !request.Spec.IsWrite) && !Router.HandsOver(shard.View, request);
 }

@@ -1,4 +1,7 @@
 using System.Collections.Concurrent;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Transactions.Holds;
+using Torc.Protocols.Resp;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Shards;
@@ -51,12 +54,19 @@ public readonly record struct HeldTurn(Outbox Outbox, object? State);
 /// The gate takes no lock, so that a turn never waits for a thread that is sending. Instead, the host calls
 /// <see cref="Decide"/> and <see cref="Hold"/> from one thread at a time, <see cref="TryRelease"/> from one thread at
 /// a time, and <see cref="Advance"/> under the shard's lock. These three groups may run concurrently.
+/// <see cref="FailReplies"/> belongs to both of the first two.
 /// </remarks>
 /// <param name="mode">What a turn waits for.</param>
 /// <param name="repliesMayOvertake">Whether replies that are safe may leave while older turns still wait.</param>
 /// <param name="sendFrames">Sends the gated frames of a turn that <see cref="TryRelease"/> releases.</param>
 public sealed class DurabilityGate(GateMode mode, bool repliesMayOvertake, Action<Outbox> sendFrames)
 {
+    private const string HungReadError =
+        "TIMEOUT the read did not complete: this node's disk does not respond; try again through another node";
+
+    private const string HungWriteError = "TIMEOUT the outcome of the write is not known: this node's disk does not "
+        + "respond; read the key through another node before you retry";
+
     private readonly ConcurrentQueue<HeldTurn> _held = new();
     // Kept outside the queue, because peeking stops a ConcurrentQueue from reusing its memory.
     private HeldTurn _oldest;
@@ -123,6 +133,41 @@ public sealed class DurabilityGate(GateMode mode, bool repliesMayOvertake, Actio
         sendFrames(turn.Outbox);
         Interlocked.Decrement(ref _heldCount);
         Interlocked.Add(ref _heldBytes, -bytes);
+        return true;
+    }
+
+    /// <summary>
+    /// Gives up on the held replies, because the disk has hung (<see cref="Shard.HasSyncTimedOut"/>). Frames and
+    /// notifications keep waiting, all in the oldest outbox, so that a long hang takes no more memory than their bytes.
+    /// </summary>
+    /// <param name="errors">Receives an error in place of each reply, for the host to deliver at once.</param>
+    /// <param name="recycle">Takes the outboxes that the gate no longer needs.</param>
+    public void FailReplies(Outbox errors, Action<Outbox> recycle)
+    {
+        if (_oldest.Outbox is null && !_held.TryDequeue(out _oldest))
+            return;
+        Outbox kept = _oldest.Outbox;
+        long bytesBefore = kept.Bytes;
+        kept.Replies.RemoveAll(reply => TryFail(reply.Request, errors));
+        while (_held.TryDequeue(out HeldTurn later))
+        {
+            bytesBefore += later.Outbox.Bytes;
+            later.Outbox.Replies.RemoveAll(reply => TryFail(reply.Request, errors));
+            kept.AddGated(later.Outbox);
+            recycle(later.Outbox);
+            Interlocked.Decrement(ref _heldCount);
+        }
+        Interlocked.Add(ref _heldBytes, kept.Bytes - bytesBefore);
+    }
+
+    private static bool TryFail(Request request, Outbox errors)
+    {
+        if (ReferenceEquals(request.Spec.Name, HoldCommands.WaitUntilLogged))
+            return false; // any answer would release the reply of a transaction that is not durable
+        request.Work?.OnLogTimedOut();
+        int start = errors.ReplyBytes.Length;
+        errors.ReplyBytes.Error(request.Spec.IsWrite ? HungWriteError : HungReadError);
+        errors.Replies.Add(new SessionReply(request, start, errors.ReplyBytes.Length - start));
         return true;
     }
 }

@@ -1,5 +1,6 @@
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Node.Replication.Shards;
 
@@ -10,6 +11,26 @@ namespace Torc.Node.Replication.Shards;
 internal sealed class PeerInputs(Shard shard, RequestRouting routing)
 {
     private readonly PeerReplies _replies = new(shard);
+
+    /// <summary>
+    /// Whether a message may make this replica and its sender part of one quorum (<see cref="Paxos.PeerContacts"/>). A
+    /// sick node keeps sending messages that do not: its clients' commands, answers that come after their operation has
+    /// ended, and comparisons of Merkle trees.
+    /// </summary>
+    public bool MayFormQuorum(in PeerMessage message)
+    {
+        var body = new ByteReader(message.Body);
+        return message.Kind switch
+        {
+            PeerMessageKind.Forward or PeerMessageKind.IdentifiedForward or PeerMessageKind.Envelope
+                or PeerMessageKind.Routes or PeerMessageKind.Claim or PeerMessageKind.Resolved
+                or (>= PeerMessageKind.TreeRoots and <= PeerMessageKind.TreeNodesReply) => false,
+            PeerMessageKind.WriteReply or PeerMessageKind.ReadReply or PeerMessageKind.ProposalRefusal =>
+                shard.Operations.Find(body.ReadUInt64()) is not null,
+            PeerMessageKind.Vote => shard.Commits.Coordinates(BatchId.Read(ref body)),
+            _ => true,
+        };
+    }
 
     public void Handle(ushort from, in PeerMessage message)
     {
@@ -31,6 +52,9 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
             // A client's command, without or with a request ID.
             case PeerMessageKind.Forward or PeerMessageKind.IdentifiedForward:
                 routing.OnForward(from, message);
+                break;
+            case PeerMessageKind.LongReply:
+                shard.LongReplies.Handle(from, message);
                 break;
             case PeerMessageKind.Barrier or PeerMessageKind.BarrierReply: // a step in starting a change feed
                 shard.FeedLifecycle.Handle(from, message);

@@ -325,6 +325,23 @@ public sealed class Shard
     public SyncTime SyncTime { get; } = new();
 
     /// <summary>
+    /// Whether the host must fail the replies that wait for the log (<see cref="DurabilityGate.FailReplies"/>). Without
+    /// other replicas they keep waiting, as on Redis, because a retry could go nowhere else.
+    /// </summary>
+    public bool HasSyncTimedOut => SyncTime.RunningMicros >= Options.OperationTimeoutMs * Instant.MicrosPerMs
+        && WaitsForSync && View.Map is { ReplicasPerPartition: > 1 };
+
+    /// <summary>The bytes of all frames that this shard has sent to peers.</summary>
+    internal long SentPeerBytes { get; private set; }
+
+    /// <summary>
+    /// The offset at which the log keeps this shard waiting, or null. A sync that is separate from its write does so
+    /// only once the log has no more room.
+    /// </summary>
+    private long? AwaitedOffset => Store.IsWriting ? Store.WrittenOffset
+        : Store.IsSyncing && IsWaitingForLogSpace ? Store.AppendedOffset : null;
+
+    /// <summary>
     /// The cluster's time at which the turn began, so a wrong local clock neither expires keys nor sets expiry times.
     /// </summary>
     internal Instant Now { get; private set; }
@@ -398,6 +415,8 @@ public sealed class Shard
     internal ReplacedWrites ReplacedWrites { get; }
 
     internal StallDetector Stalls => Node.Control.Stalls; // detects peers that are up but have stopped answering
+
+    internal LongReplies LongReplies => field ??= new(For.Core); // keeps the replies that rows only refer to
 
     internal HintStore Hints { get; }
 
@@ -504,6 +523,7 @@ public sealed class Shard
         ReadsThisTurn.Clear();
         _parked.ReleaseRetired();
         Stalls.OnTurnEnded(Outbox, Now);
+        SentPeerBytes += Outbox.PeerBytes;
     }
 
     /// <summary>Runs the work that is gathered until the end of a turn, so that it can travel in batches.</summary>
@@ -591,11 +611,13 @@ public sealed class Shard
     {
         if (View.IsFenced(from)) // a former member
             return;
+        bool isContact = !View.HasStalledPeer || _peerInputs.MayFormQuorum(message);
         if (Sampler.IsDue())
             HandleSampled(from, message);
         else
             _peerInputs.Handle(from, message);
-        PeerContacts.OnMessageFrom(from, message);
+        if (isContact)
+            PeerContacts.OnMessageFrom(from, message);
         WakeBlockedClients();
     }
 
@@ -659,6 +681,7 @@ public sealed class Shard
         Sampler.OnTick();
         Coalescing.OnTick();
         Store.Tick(Now);
+        SyncTime.OnTick(AwaitedOffset, Now, Options.TickIntervalMs);
         OnStorageProgress();
         RepairBudget.BytesPerSecond = RepairBytesPerSecond;
         RepairBudget.Refill(Now);
@@ -666,6 +689,7 @@ public sealed class Shard
         Operations.Tick(Now, Pool);
         Queues.OnTick();
         StalledForwards.OnTick();
+        LongReplies.OnTick();
         WakeBlockedClients();
         BlockedClients.OnTick(Now, 2L * Options.ForwardTimeoutMs * Instant.MicrosPerMs);
         _syncState.OnTick(View);

@@ -1,8 +1,8 @@
 namespace Torc.Node.Replication.Shards;
 
 /// <summary>
-/// A moving average of the duration of the log syncs that replies wait for. It is updated under the shard's lock, and
-/// any thread may read it.
+/// Measures the log syncs that replies wait for: their moving average, and the one that is running. It is updated under
+/// the shard's lock, and any thread may read it.
 /// </summary>
 public sealed class SyncTime
 {
@@ -11,9 +11,27 @@ public sealed class SyncTime
 
     private long _meanMicros;
     private long _latestMicros;
+    private long _runningMicros;
+    private long? _awaited;
+    private long _tickMicros;
 
     /// <summary>The mean duration, or 0 if no reply has waited for a sync yet.</summary>
     public long MeanMicros => Volatile.Read(ref _meanMicros);
+
+    /// <summary>How long the log has kept the shard waiting without any progress.</summary>
+    public long RunningMicros => Volatile.Read(ref _runningMicros);
+
+    /// <summary>Time in which the shard did not run, as in a paused process, is not held against the disk.</summary>
+    /// <param name="awaited">A log offset that changes with any progress, or null if the shard is not waiting.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="tickIntervalMs">The usual time between calls.</param>
+    internal void OnTick(long? awaited, Instant now, int tickIntervalMs)
+    {
+        long elapsedMicros = Math.Min(now.MonotonicMicros - _tickMicros, 2 * tickIntervalMs * Instant.MicrosPerMs);
+        Volatile.Write(ref _runningMicros, awaited is null || awaited != _awaited ? 0 : _runningMicros + elapsedMicros);
+        _awaited = awaited;
+        _tickMicros = now.MonotonicMicros;
+    }
 
     public void Add(long micros)
     {

@@ -1,6 +1,7 @@
 using Torc.Simulator.Failovers;
 using Torc.Simulator.Feeds;
 using Torc.Simulator.Runs;
+using Torc.Simulator.SickNodes;
 using Torc.Tests.Node.Replication.Transactions.Commits;
 
 namespace Torc.Tests.Simulator.Runs;
@@ -133,7 +134,7 @@ public class DefectTests
     [
         .. Enum.GetValues<Defect>()
             .Where(defect => defect != Defect.None && !StagedDefectTests.Covers(defect) && !FailoverRun.Exercises(defect))
-            .Where(defect => !FeedRuns.Exercises(defect)),
+            .Where(defect => !FeedRuns.Exercises(defect) && !SickNodeRun.Exercises(defect)),
     ];
 
     [Theory]

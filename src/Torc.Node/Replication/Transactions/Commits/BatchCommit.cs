@@ -265,6 +265,10 @@ internal sealed class BatchCommit
             part.IsSent = true;
             BatchKey[] keys = _votes.IsSimpleMajority ? proposal.Keys : [.. part.Keys.Select(key => proposal.Keys[key])];
             PrepareMode mode = part.SiteParts > 0 ? PrepareMode.LockAndReport : _mode;
+            // If a stalled peer could accept the commit, every abort would have to go through the commit record.
+            if (mode == PrepareMode.LockAndCommit && _shard.View.IsStalled(part.Node))
+                mode = PrepareMode.Lock;
+            part.MayAcceptEarly = mode == PrepareMode.LockAndCommit;
             var message = new PrepareMessage(
                 Id, part.Number, mode, byte.CreateSaturating(proposal.Attempt), (uint)recoveryDelayMs,
                 _map.EpochOf(Id.RecordPartition), proposal.Priority, keys)
@@ -368,8 +372,8 @@ internal sealed class BatchCommit
 
     private void Abort()
     {
-        bool mayBeAccepted = _mode == PrepareMode.LockAndCommit
-            && _votes.Parts.Exists(part => part is { IsSent: true, Vote: null or { HasCommitted: true } });
+        bool mayBeAccepted =
+            _votes.Parts.Exists(static part => part is { MayAcceptEarly: true, Vote: null or { HasCommitted: true } });
         if (!_isReadOnly && (mayBeAccepted || _sites is { MayBeAccepted: true }))
             BeginDecision(Phase.Aborting)?.Recover();
         else

@@ -30,6 +30,9 @@ internal sealed class BatchPart(ushort node, ushort partition, ushort number)
 
     public bool IsSent { get; set; }
 
+    /// <summary>Whether the part was sent with the permission to accept the commit along with its vote.</summary>
+    public bool MayAcceptEarly { get; set; }
+
     public VoteMessage? Vote { get; set; }
 
     /// <summary>The node went down or may have lost its log, so its vote does not count.</summary>

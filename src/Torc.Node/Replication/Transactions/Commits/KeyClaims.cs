@@ -291,8 +291,9 @@ internal sealed class KeyClaims(ShardForCommits shard)
             shard.Clock.Observe(priority);
     }
 
-    private bool IsResponsive(ushort node) =>
-        shard.View.PeerOf(node) is not { Responsiveness: not Responsiveness.Responsive };
+    /// <summary>Whether a node would use its turn promptly. A disk that is only slow does not prevent that.</summary>
+    private bool IsResponsive(ushort node) => shard.View.PeerOf(node)
+        is null or { Responsiveness: Responsiveness.Responsive, Sickness: Sickness.None or Sickness.SlowDisk };
 
     private Span<Claim> Of(ulong dbKeyHash) =>
         !IsEmpty && _byKey.TryGetValue(dbKeyHash, out List<Claim>? claims) ? CollectionsMarshal.AsSpan(claims) : default;

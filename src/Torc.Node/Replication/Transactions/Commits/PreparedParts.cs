@@ -163,7 +163,8 @@ internal sealed class PreparedParts(ShardForCommits shard)
         if (!shard.View.IsUp(coordinator) || part.SinceMicros == 0) // 0: restored from the log at startup
             return true;
         bool isUrgent = part.IsContended && coordinator != shard.View.Self;
-        long delayMs = part.Message.RecoveryDelayMsFor(shard.View.IsStalled(coordinator))
+        bool isLate = shard.View.IsSilent(coordinator) || shard.View.IsDistant(coordinator);
+        long delayMs = part.Message.RecoveryDelayMsFor(isLate)
             + (isUrgent ? 0 : shard.Options.OperationTimeoutMs);
         long roundMicros = shard.SyncTime.MeanMicros + (shard.View.SiteRoundTripMs * Instant.MicrosPerMs);
         long ageMicros = shard.Now.MonotonicMicros - part.SinceMicros;

@@ -107,7 +107,8 @@ internal sealed class TransactionGroups
         {
             if (waiter.State == SeriesState.BackingOff)
                 waiter.State = SeriesState.Waiting;
-            if (waiter.State == SeriesState.Waiting && _shard.Now.MonotonicMicros > waiter.DeadlineMicros)
+            if (waiter.State == SeriesState.Waiting
+                && (_shard.Now.MonotonicMicros > waiter.DeadlineMicros || MustLeave(waiter)))
                 End(waiter);
             waiter.RepeatRequests();
         }
@@ -446,9 +447,13 @@ internal sealed class TransactionGroups
         waiter.DeadlineMicros = DeadlineOf(waiter.Series);
         waiter.SlowAborts += outcome == BatchOutcome.TooSlow ? 1 : 0;
         waiter.State = ++waiter.Aborts > ImmediateRetriesMax || waitsForClaims ? SeriesState.BackingOff : SeriesState.Waiting;
-        if (waiter.Aborts >= AbortsMax || waiter.Series.IsAbandoned)
+        if (waiter.Aborts >= AbortsMax || waiter.Series.IsAbandoned || MustLeave(waiter)
+            || _shard.View.IsDistant(_shard.View.Self))
             End(waiter);
     }
+
+    /// <summary>Whether this node has fallen sick since the series was placed, so that another should run it.</summary>
+    private bool MustLeave(WaitingSeries waiter) => _shard.View.IsSelfSick && !waiter.Series.WasPlacedWhileSick;
 
     /// <summary>
     /// Ends a series. Its owner is notified later, when the workspace has no uncommitted edits of rows.

@@ -46,6 +46,9 @@ internal abstract class TransactionSeries
     /// <summary>The partition whose home should run the series, or null if any shard will do.</summary>
     public ushort? HomePartition { get; protected set; }
 
+    /// <summary>Whether the client's node was sick already, so that the series runs there only if it must.</summary>
+    public bool WasPlacedWhileSick { get; protected init; }
+
     /// <summary>The number of connections that wait for the series if its keys are busy, and otherwise 0.</summary>
     public virtual int ClientsOnBusyKeys => Route is { IsBusy: true } ? 1 : 0;
 

@@ -418,7 +418,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
     public override void OnTick()
     {
-        if (_isFromPeer && Shard.View.IsStalled(_origin))
+        if (_isFromPeer && (Shard.View.IsSilent(_origin) || Shard.View.IsDistant(_origin)))
             _claim.Withdraw();
         else if (HoldsKey)
             _claim.ClaimOrRenew(Request);
@@ -453,13 +453,17 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
     /// <summary>
     /// Returns whether the hold should end because its client's node has stalled. A granted hold without waiters stays,
-    /// because that node may only be busy with a long script.
+    /// because that node may only be busy with a long script. A distant node keeps a granted hold until a client of
+    /// another node wants the key.
     /// </summary>
     private bool BlocksOthersForStalledNode() => _state switch
     {
-        State.Acquiring or State.Waiting => Request.Session is null && Shard.View.IsStalled(Request.OriginNode),
-        State.Locked => _isFromPeer && Shard.View.IsStalled(_origin)
-            && (Shard.KeyGate.WaitersOf(DbKeyHash).Count > 0 || Shard.AwaitedKeys.Has(DbKeyHash)),
+        State.Acquiring or State.Waiting => Request.Session is null && Shard.View.IsSilent(Request.OriginNode),
+        State.Locked when _isFromPeer && Shard.View.IsSilent(_origin) =>
+            Shard.KeyGate.WaitersOf(DbKeyHash).Count > 0 || Shard.AwaitedKeys.Has(DbKeyHash),
+        State.Locked when _isFromPeer && Shard.View.IsDistant(_origin) =>
+            Shard.KeyGate.WaitersOf(DbKeyHash).Concat(Shard.BlockedClients.On(DbKeyHash))
+                .Any(waiter => waiter.Request.Session is not null || waiter.Request.OriginNode != _origin),
         _ => false,
     };
 

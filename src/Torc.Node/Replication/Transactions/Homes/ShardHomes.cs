@@ -107,17 +107,20 @@ internal sealed class ShardHomes(ShardForHomes shard)
 
     /// <summary>
     /// Chooses the home node. Busy keys need a node that all nodes agree on, preferably in the data center that created
-    /// their route. Other keys use this node if it stores them, and otherwise a replica in its data center.
+    /// their route. Other keys use this node if it stores them and is not sick, and otherwise a replica in its data
+    /// center.
     /// </summary>
     private int HomeOf(ushort partition, HomeRoute? route)
     {
         bool isInSync = shard.IsInSyncOnNode(partition);
-        if (route is not { IsBusy: true } && isInSync && shard.View.Map!.IsReplica(partition, shard.View.Self))
+        bool mayStay = route is not { IsBusy: true } && isInSync
+            && shard.View.Map!.IsReplica(partition, shard.View.Self);
+        if (mayStay && !shard.View.IsSelfSick)
             return shard.View.Self;
         ushort origin = route is { IsBusy: true } ? route.Since.Actor.NodeId : shard.View.Self;
         int near = shard.View.IsMultiSite ? Router.FirstInSiteOf(origin, shard.View, partition, isInSync) : Router.None;
-        return near != Router.None
-            ? near
+        return near != Router.None ? near
+            : mayStay && shard.View.IsMultiSite ? shard.View.Self
             : Router.Coordinator(shard.View, CommandKind.ReadModifyWrite, partition, isInSync, isLocal: false);
     }
 

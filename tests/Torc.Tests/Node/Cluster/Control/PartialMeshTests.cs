@@ -165,7 +165,7 @@ public sealed class PartialMeshTests
             view.Peers.First(static peer => peer is { IsRelayed: true, Node.DataCenter: "dc0" }),
             linked with { LatencyMicros = 80_000 },
             view.Peers.First(static peer => peer is { IsRelayed: true, Node.DataCenter: "dc1" }),
-            linked with { HasSlowDisk = true },
+            linked with { Sickness = Sickness.SlowDisk },
         ];
 
         ranked.Zip(ranked.Skip(1)).ShouldAllBe(pair => pair.First.Distance < pair.Second.Distance);

@@ -63,7 +63,7 @@ internal static class PeerMessages
             WallMs = 6,
             MapEpoch = 7,
             SyncMicros = 8,
-            HasSlowDisk = true,
+            Sickness = Sickness.SlowDisk,
             HasHints = true,
             HasFullDisk = true,
             IsStopping = true,

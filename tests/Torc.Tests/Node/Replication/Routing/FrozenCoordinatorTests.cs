@@ -1,4 +1,6 @@
 using Torc.Core.Maps;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Cluster.Messages;
 using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Node.Replication.Routing;
@@ -93,6 +95,34 @@ public sealed class FrozenCoordinatorTests
         _cluster.Heal(First.Index, _nodes[client].Index);
         Await(_nodes[client]).ShouldBe($"$5000 {job} $5 short $5000 {job}");
         First.Call("LLEN", "k").ShouldBe(":1");
+    }
+
+    /// <summary>If the client's node is the next coordinator, only the third replica has the long reply.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void Long_replies_do_not_wait_for_a_coordinator_that_cannot_answer(int client)
+    {
+        string first = new('a', 5_000), second = new('b', 5_000);
+        First.Call("RPUSH", "k", first, "short", second, "last").ShouldBe(":4");
+        _cluster.Cut(First.Index, _nodes[client].Index);
+        _nodes[client].CallPipelined("LPOP k", "LPOP k", "LPOP k").ShouldBe("");
+        Freeze();
+        _cluster.Elapse(100);
+        Await(_nodes[client]).ShouldBe($"$5000 {first} $5 short $5000 {second}");
+        _nodes[client].Call("LRANGE", "k", "0", "-1").ShouldBe("*1 $4 last");
+    }
+
+    [Fact]
+    public void A_long_reply_survives_the_death_of_its_coordinator()
+    {
+        string job = new('j', 5_000);
+        First.Call("RPUSH", "k", job, "last").ShouldBe(":2");
+        _cluster.Cut(First.Index, _nodes[3].Index);
+        _nodes[3].Call("LPOP", "k").ShouldBe("");
+        _cluster.Kill(First.Index);
+        Await(_nodes[3]).ShouldBe($"$5000 {job}");
     }
 
     [Fact]
@@ -221,6 +251,54 @@ public sealed class FrozenCoordinatorTests
         Await(First).ShouldBe(":1");
         Wake();
         Await(_nodes[3]).ShouldBe(":2");
+    }
+
+    /// <summary>Verdicts reach the peers late, so for a moment each replica may believe that only it is sick.</summary>
+    [Fact]
+    public void Replicas_that_all_hand_over_their_updates_do_not_pass_one_around_forever()
+    {
+        Array.ForEach(_nodes[..3], MakeSick);
+        _nodes[1].Call("INCR", "k").ShouldBe(":1");
+        _nodes.Sum(static node => node.ForwardsReceived).ShouldBeLessThanOrEqualTo(2);
+    }
+
+    /// <summary>Only the client's node has the reply, so no other coordinator could return it.</summary>
+    [Fact]
+    public void A_node_that_falls_sick_finishes_its_own_update_with_a_long_reply()
+    {
+        string job = new('j', 5_000);
+        First.Call("RPUSH", "k", job, "second", "last").ShouldBe(":3");
+        _cluster.Cut(_nodes[1].Index, First.Index);
+        _cluster.Cut(_nodes[2].Index, First.Index);
+        First.Call("LPOP", "k").ShouldBe("");
+        MakeSick(First);
+        // The second replica answers the quorum read, and gets the write. The third has promised a rival by then.
+        _cluster.Cut(First.Index, _nodes[2].Index);
+        _cluster.Deliver(_nodes[1].Index, First.Index);
+        _cluster.Run();
+        MakeSickIn(_nodes[2], First);
+        MakeSickIn(_nodes[1], First);
+        _nodes[2].Call("LPOP", "k").ShouldBe("$6 second");
+        _cluster.DropFrames(_nodes[1].Index, First.Index);
+        _cluster.Heal(First.Index, _nodes[2].Index);
+        _cluster.Heal(_nodes[1].Index, First.Index);
+        _cluster.Heal(_nodes[2].Index, First.Index);
+        _cluster.Run();
+        Await(First).ShouldBe($"$5000 {job}");
+    }
+
+    private static void MakeSick(LoopNode node) => MakeSickIn(node, node);
+
+    private static void MakeSickIn(LoopNode observer, LoopNode sick)
+    {
+        ClusterView view = observer.Node.View;
+        IEnumerable<PeerState> peers = view.Peers.Select(
+            peer => peer.Node.Id == sick.Index ? peer with { Sickness = Sickness.SlowDisk } : peer);
+        var changed = new ClusterView(view.Self, view.Map, [.. peers], view.ClockIsTrusted, view.Membership)
+        {
+            Clock = view.Clock,
+        };
+        observer.ShardTurn(observer.ShardOf("k"), shard => shard.OnViewChanged(changed));
     }
 
     private void Freeze() => _cluster.Paused = First.Index;

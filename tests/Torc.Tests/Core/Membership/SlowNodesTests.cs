@@ -3,22 +3,22 @@ using Torc.Core.Membership;
 
 namespace Torc.Tests.Core.Membership;
 
-public sealed class SlowDisksTests
+public sealed class SlowNodesTests
 {
-    private readonly SlowDisks _disks = new();
+    private readonly SlowNodes _disks = new();
     private long _micros = 1;
 
     [Fact]
     public void A_disk_is_marked_slow_or_fast_only_after_the_condition_has_lasted()
     {
         SetPeerSyncTimes(1_000, 2_000);
-        IsSlowAfter(200_000, SlowDisks.SlowAfterMicros - 1_000_000).ShouldBeFalse("it may be a hiccup");
+        IsSlowAfter(200_000, SlowNodes.SlowAfterMicros).ShouldBeFalse("it may be a hiccup");
         IsSlowAfter(1_000, 1_000_000).ShouldBeFalse();
-        IsSlowAfter(200_000, SlowDisks.SlowAfterMicros + 1_000_000).ShouldBeTrue();
-        IsSlowAfter(SlowDisks.SlowFromMicros - 1, 2 * SlowDisks.FastAfterMicros)
+        IsSlowAfter(200_000, SlowNodes.SlowAfterMicros + 1_000_000).ShouldBeTrue();
+        IsSlowAfter(SlowNodes.SlowFromMicros - 1, 2 * SlowNodes.FastAfterMicros)
             .ShouldBeTrue("recovery requires a sync time below half of the threshold");
-        IsSlowAfter(1_000, SlowDisks.FastAfterMicros - 1_000_000).ShouldBeTrue();
-        IsSlowAfter(1_000, SlowDisks.FastAfterMicros + 1_000_000).ShouldBeFalse();
+        IsSlowAfter(1_000, SlowNodes.FastAfterMicros - 1_000_000).ShouldBeTrue();
+        IsSlowAfter(1_000, SlowNodes.FastAfterMicros + 1_000_000).ShouldBeFalse();
     }
 
     [Fact]
@@ -27,9 +27,9 @@ public sealed class SlowDisksTests
         SetPeerSyncTimes(1_000, 2_000);
         IsSlowAfter(1_000, 1_000_000).ShouldBeFalse();
         _micros += 4_000_000;
-        _disks.OnResumed(new Instant(_micros, 0));
+        _disks.Restart(new Instant(_micros, 0));
         IsSlowAfter(1_000_000, 1_000_000).ShouldBeFalse("the sync that the pause interrupted is a single slow sample");
-        IsSlowAfter(1_000_000, SlowDisks.SlowAfterMicros).ShouldBeTrue();
+        IsSlowAfter(1_000_000, 1_000_000).ShouldBeTrue();
     }
 
     [Fact]
@@ -40,7 +40,7 @@ public sealed class SlowDisksTests
         SetPeerSyncTimes(1_000, 200_000);
         IsSlowAfter(200_000, 60_000_000).ShouldBeFalse("half of the disks are slow");
         SetPeerSyncTimes(1_000, 1_000);
-        IsSlowAfter(SlowDisks.SlowFromMicros, 60_000_000).ShouldBeFalse("slower than others, but fast");
+        IsSlowAfter(SlowNodes.SlowFromMicros, 60_000_000).ShouldBeFalse("slower than others, but fast");
     }
 
     [Fact]

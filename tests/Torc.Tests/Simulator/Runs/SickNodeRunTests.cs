@@ -1,0 +1,30 @@
+using Torc.Simulator.Runs;
+using Torc.Simulator.SickNodes;
+
+namespace Torc.Tests.Simulator.Runs;
+
+public sealed class SickNodeRunTests
+{
+    [Theory]
+    [InlineData(SickNodeFault.Distant, SharedLoad.Pushes)]
+    [InlineData(SickNodeFault.Distant, SharedLoad.Scripts)]
+    [InlineData(SickNodeFault.SlowDisk, SharedLoad.Locks)]
+    [InlineData(SickNodeFault.HungDisk, SharedLoad.Strings)]
+    [InlineData(SickNodeFault.HungDisk, SharedLoad.LargeJobs)]
+    public void A_sick_node_costs_other_clients_no_more_than_a_dead_one(SickNodeFault fault, SharedLoad load)
+    {
+        SickNodeResult result = SickNodeRun.Run(new SickNodePlan(Seed: 1, fault, load));
+
+        result.Violations.ShouldBeEmpty(result.Report());
+    }
+
+    [Theory]
+    [InlineData(SickNodeFault.Distant)]
+    [InlineData(SickNodeFault.HungDisk)]
+    public void The_defect_of_an_unreported_sickness_is_caught(SickNodeFault fault)
+    {
+        var plan = new SickNodePlan(Seed: 1, fault, SharedLoad.Pushes) { Defect = Defect.SicknessNotReported };
+
+        SickNodeRun.Run(plan).Violations.ShouldContain(static violation => violation.What.Contains("other node"));
+    }
+}
