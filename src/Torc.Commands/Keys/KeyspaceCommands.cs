@@ -1,5 +1,6 @@
 using Torc.Commands.Search;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Clients.Sessions;
@@ -37,11 +38,17 @@ internal static class KeyspaceCommands
             with { Traits = CommandTraits.Audited, MergeUncommitted = UncommittedKeys.FlushAll },
     ];
 
+    /// <summary>Returns the error that prevents a flush, or null.</summary>
+    internal static string? FindObstacle(PlanContext context) =>
+        context.EnclosingTransaction?.Context.Call.RequestId.Node == RequestId.ClientSuppliedNode
+            ? "ERR a script with a request ID cannot flush, because that would erase the ID; flush separately"
+            : FindFeedObstacle(context);
+
     /// <summary>
     /// Returns the error if a change feed prevents the flush, or null. A <see cref="KeyByKeyFlush"/> needs all
     /// replicas, and inside a script it would wait for the keys that the script holds.
     /// </summary>
-    internal static string? FindFeedObstacle(PlanContext context)
+    private static string? FindFeedObstacle(PlanContext context)
     {
         ClusterView view = context.Session.View;
         ClusterMap map = view.Map!;

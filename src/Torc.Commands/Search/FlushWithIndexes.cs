@@ -19,7 +19,7 @@ internal sealed class FlushWithIndexes(CommandPlan flush) : CommandPlan
 
     public override void Start(PlanContext context)
     {
-        if (KeyspaceCommands.FindFeedObstacle(context) is { } obstacle)
+        if (KeyspaceCommands.FindObstacle(context) is { } obstacle)
         {
             context.Reply.Error(obstacle);
             context.Finish();

@@ -85,7 +85,9 @@ internal static class RequestCommand
             && (request.Spec.IsScript || request.Spec.CanRunAsTransaction(request.Arguments));
         string? problem = isTransaction || request.Kind == CommandKind.ReadModifyWrite
             ? FindObstacle(request, map, isTransaction)
-            : Unsupported;
+            : request.Spec.Blocking is null && KeyForId(request) > 0
+                ? $"TORC.REQUEST cannot wrap '{request.Spec.Name}'; queue 'TORC.REQUEST id' and the command after MULTI"
+                : Unsupported;
         if (problem is not null)
             reply.Error($"ERR {problem}");
         return problem is null;

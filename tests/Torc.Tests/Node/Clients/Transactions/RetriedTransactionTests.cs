@@ -158,6 +158,30 @@ public sealed class RetriedTransactionTests
         Run(cluster, cluster.Loop[0], "GET n").ShouldBe("$-1");
     }
 
+    [Fact]
+    public void A_script_with_an_ID_cannot_flush()
+    {
+        var cluster = new HomeCluster(nodes: 3);
+        Run(cluster, cluster.Loop[0], "SET a 1").ShouldBe("+OK");
+
+        Run(cluster, cluster.Loop[0], "TORC.REQUEST id EVAL return(redis.call('FLUSHDB')) 1 n")
+            .ShouldContain("a script with a request ID cannot flush");
+
+        Run(cluster, cluster.Loop[0], "GET a").ShouldBe("$1 1");
+    }
+
+    [Fact]
+    public void A_write_of_a_time_series_takes_its_ID_from_a_transaction()
+    {
+        var cluster = new HomeCluster(nodes: 3);
+        Run(cluster, cluster.Loop[0], "TORC.REQUEST id TS.INCRBY t 1").ShouldEndWith("the command after MULTI");
+
+        foreach (LoopNode node in cluster.Nodes)
+            Run(cluster, node, "MULTI|TORC.REQUEST id|TS.INCRBY t 1 TIMESTAMP 5|EXEC").ShouldEndWith("+OK :5");
+
+        Run(cluster, cluster.Loop[0], "TS.GET t").ShouldBe("*2 :5 +1");
+    }
+
     private static string Run(HomeCluster cluster, LoopNode node, string commands) =>
         cluster.Run(node, commands.Split('|'));
 }
