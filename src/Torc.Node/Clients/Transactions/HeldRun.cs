@@ -58,6 +58,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private Phase _phase;
     private int _attempts, _slowAttempts; // _slowAttempts counts the commits that aborted for taking too long
     private bool _isConfirmed; // the reads were validated after the last key was held
+    private bool _isRerunPlanned; // this attempt has only prepared the next one, and has lost no race
 
     // The current round of requests to coordinators, in the phases Holding and Evaluating.
     private readonly List<TransactionRow> _asked = []; // in the order of the requests
@@ -268,8 +269,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     {
         ReleaseAll();
         // A distant node loses every race for a busy key, and each attempt takes it several long round trips.
-        bool isHopeless = Session.View.IsDistant(Session.View.Self) && Session.Now.MonotonicMicros
+        bool isHopeless = !_isRerunPlanned && Session.View.IsDistant(Session.View.Self) && Session.Now.MonotonicMicros
             - transaction.StartedMicros > Session.Node.Options.OperationTimeoutMs * Instant.MicrosPerMs / 2;
+        _isRerunPlanned = false;
         if (isHopeless)
             transaction.ReportFailure(
                 "BUSY this node is too far from the others to get the transaction's keys; use another node"u8);
@@ -432,6 +434,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         if (transaction.IsMissingRows || transaction.FeedOverflow != OutboxOverflow.None
             || _rows.Held.Any(static row => row.IsRemote && !row.Remote!.AreResultsKnown))
         {
+            _isRerunPlanned = true;
             RunAgain(); // the next attempt also holds the outboxes that the rewrite needs
             return;
         }
@@ -593,6 +596,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         {
             foreach (TransactionRow row in _rows.ToBeWritten)
                 row.OnRewritten();
+            _isRerunPlanned = true;
             EndValidation(isValid: false);
             return;
         }
@@ -600,6 +604,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             return;
         if (_attempts < AttemptsMax / 2 && commit.TryRepairFullRows(_context))
         {
+            _isRerunPlanned = true;
             RunAgain();
             return;
         }

@@ -76,7 +76,7 @@ internal sealed class SickNodes(TorcNode node)
         SetHung(from, heartbeat.Sickness.HasFlag(Sickness.HungDisk));
         bool isDistant = heartbeat.Sickness.HasFlag(Sickness.Distant);
         if (heartbeat.RoundTripMicros is { } micros)
-            _distances.OnReport(from, IsNear(from) ? micros : null, isDistant);
+            _distances.OnReport(from, IsNear(from) && micros > 0 ? micros : null, isDistant);
     }
 
     public void Forget(ushort peer)

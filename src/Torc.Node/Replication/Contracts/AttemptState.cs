@@ -36,6 +36,12 @@ internal sealed class AttemptState
     public ForwardPurpose Purpose { get; set; }
 
     /// <summary>
+    /// This node has sent an attempt whose reply no other node could return, or one that shared a write with such an
+    /// attempt and has to stay in order with it.
+    /// </summary>
+    public bool MustFinishHere { get; set; }
+
+    /// <summary>
     /// The number under which this node tracks the request as in progress, or 0 if it is not tracked.
     /// </summary>
     public ulong InProgressNumber { get; set; }
@@ -89,12 +95,12 @@ internal sealed class AttemptState
     /// </summary>
     public IShardWork? Work { get; set; }
 
-    /// <summary>Whether only this node has the reply of an attempt that is in doubt.</summary>
-    public bool HasKeptReplies => _keptReplies is not null;
-
     /// <summary>Keeps the reply of an attempt that is in doubt, if it is a plain write or its reply is long.</summary>
-    public void KeepReply(Version attempt, ReadOnlySpan<byte> reply) =>
+    public void KeepReply(Version attempt, ReadOnlySpan<byte> reply)
+    {
         (_keptReplies ??= []).Add((attempt, reply.ToArray()));
+        MustFinishHere = true;
+    }
 
     /// <summary>Returns the reply for a <see cref="RecordedReply"/>. It is empty if it is not known.</summary>
     public ReadOnlySpan<byte> ReplyOf(ReadOnlySpan<byte> recorded)
@@ -110,6 +116,7 @@ internal sealed class AttemptState
     public void Reset()
     {
         _keptReplies = null;
+        MustFinishHere = false;
         Purpose = ForwardPurpose.Ordinary;
         HasTriedOneRound = false;
         MayBeOvertaken = false;

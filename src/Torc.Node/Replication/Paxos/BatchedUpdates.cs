@@ -161,6 +161,11 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     {
         for (int index = _members.FindLastIndex(static joined => joined.IsChange); index >= 0; index--)
             _members[index].Operation.Request.MayBeApplied = true;
+        if (!first.HasUnsharedReply && !_members.Exists(static joined => joined.Operation.HasUnsharedReply))
+            return;
+        first.Request.Attempt.MustFinishHere = true;
+        foreach ((ReadModifyWriteOperation operation, _, _) in _members)
+            operation.Request.Attempt.MustFinishHere = true;
     }
 
     /// <summary>Marks the members as committed.</summary>

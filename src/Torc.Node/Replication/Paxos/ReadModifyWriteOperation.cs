@@ -450,7 +450,6 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (hasRival && !Request.IsOrderedPerDataCenter && (IsRead || _attempts > 0))
             _yieldsUntilMicros = Shard.Deadline(RivalRoundTrips * Shard.View.SiteRoundTripMs);
         AbandonAttempt();
-        KeepLongReply();
         if (!MayCoordinate || Router.HandsOver(Shard.View, Request))
             OnCannotCoordinate();
         else if (++_attempts % AttemptsAtOnceMax == 0)
@@ -509,6 +508,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _attempts = 0;
         Shard.InDoubt.AssignId(Request);
     }
+
+    /// <summary>Whether the reply is too long for the row, and is not shared (<see cref="LongReplies"/>).</summary>
+    internal bool HasUnsharedReply => Reply.Length > RecordedReplyBytesMax && Request.Session is not null;
 
     /// <summary>Keeps the previous attempt's reply if the row lacks it, because it may be committed.</summary>
     private void KeepLongReply()

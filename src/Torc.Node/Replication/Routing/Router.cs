@@ -41,7 +41,7 @@ public static class Router
     internal static bool HandsOver(ClusterView view, Request request) =>
         view.IsSelfSick && request is { Kind: CommandKind.ReadModifyWrite, Owner: null }
         && !RequestRouting.IsCommit(request) && !(request.Session is not null && request.Attempt.WasForwarded)
-        && !request.Attempt.HasKeptReplies
+        && !request.Attempt.MustFinishHere
         && Coordinator(view, request.RoutedKind, request.Partition, isSelfInSync: true, request.HasLocalLevel)
             is not None and int node
         && view.RoutingPenaltyOf((ushort)node) == 0;

@@ -83,7 +83,7 @@ internal sealed class RequestDispatcher(Shard shard)
                 ChunkRequest.Begin(shard.For.Chunks, request);
                 break;
             case CommandKind.Tick when ReferenceEquals(request.Spec.Name, InternalCommands.Yield):
-                shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
+                shard.Replies.Send(request, "+OK\r\n"u8, refused: false, isReady: true);
                 break;
             case CommandKind.Tick: // an internal sleep, which a later timer tick answers
                 shard.Operations.Add(new TickOperation(shard, request), shard.Deadline(shard.Options.OperationTimeoutMs));

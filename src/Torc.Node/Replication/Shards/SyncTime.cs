@@ -35,6 +35,7 @@ public sealed class SyncTime
 
     public void Add(long micros)
     {
+        Volatile.Write(ref _runningMicros, 0); // the next tick may be behind a long backlog
         Volatile.Write(ref _meanMicros, Math.Max(1, _meanMicros + (micros - _meanMicros) / Weight));
         Volatile.Write(ref _latestMicros, Math.Max(1, micros));
     }

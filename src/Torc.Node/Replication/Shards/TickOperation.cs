@@ -19,7 +19,7 @@ internal sealed class TickOperation(Shard shard, Request request) : Operation(sh
 
     public override void OnTimeout()
     {
-        shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
+        shard.Replies.Send(request, "+OK\r\n"u8, refused: false, isReady: true);
         Unregister();
     }
 

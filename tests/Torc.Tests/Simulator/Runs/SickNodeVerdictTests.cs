@@ -107,6 +107,16 @@ public sealed class SickNodeVerdictTests
         SicknessWithin(cluster, Second / 4).ShouldBe(Sickness.None);
     }
 
+    /// <summary>The other two nodes each have one peer left, so they report no round trip to compare with.</summary>
+    [Fact]
+    public void The_only_node_that_reaches_all_others_is_not_distant()
+    {
+        using LoadedCluster cluster = Start(nodes: 3);
+        SetDelays(cluster, static (from, to) => from + to == 1 ? 1_000 * Second : FarMicros / 4);
+        cluster.Run(10 * Second);
+        cluster.Machines.All[2].Host!.Node.View.IsSelfSick.ShouldBeFalse();
+    }
+
     [Fact]
     public void A_disk_that_is_no_longer_measured_does_not_stay_slow()
     {
