@@ -42,7 +42,7 @@ public static class RecordedReply
     public static bool IsOf(ReadOnlySpan<byte> recorded, Version attempt) => recorded.StartsWith(Encode(attempt, []));
 
     /// <summary>The timestamp of the attempt's version, or null if the record has no tag.</summary>
-    internal static ulong? StampOf(ReadOnlySpan<byte> recorded) =>
+    public static ulong? StampOf(ReadOnlySpan<byte> recorded) =>
         HasTag(recorded) ? BinaryPrimitives.ReadUInt64LittleEndian(recorded[1..]) : null;
 
     private static bool HasTag(ReadOnlySpan<byte> recorded) => recorded.Length >= TagBytes && recorded[0] == TagMarker;

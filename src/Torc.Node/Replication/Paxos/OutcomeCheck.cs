@@ -76,7 +76,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
             foreach (int replica in _isInSomeRow ? _ignored : ReplicaSet.Empty)
             {
                 if (replica >= operation.Replicas.Length
-                    || !Contacts.IsSilentSince(operation.Replicas[replica], operation.Request.Partition, BeganStamp))
+                    || !Contacts.IsSilentSince(operation.Replicas[replica], operation.RecordKey, BeganStamp))
                     return true;
             }
             return false;
@@ -178,9 +178,12 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         int replica = operation.Replicas.IndexOf(from);
         if (replica < 0)
             return Decide();
-        Count(replica, reply.Answer, reply.Status == ReadStatus.Answered, reply.Row);
+        // A peer that has lost the end of its log cannot tell by its own clock which writes preceded its restart.
+        bool mayHaveRestarted =
+            !operation.PlainVersion.IsNone && operation.Shard.InDoubt.WasDownSince(from, operation.PlainVersion);
+        Count(replica, reply.Answer, reply.Status == ReadStatus.Answered && !mayHaveRestarted, reply.Row);
         if (_applied.Contains(replica))
-            _absentForPeers = _absentForPeers.And(reply.AbsentReplicas);
+            _absentForPeers = mayHaveRestarted ? ReplicaSet.Empty : _absentForPeers.And(reply.AbsentReplicas);
         _isInSomeRow |= reply.IsInRow;
         return Decide();
     }
@@ -209,6 +212,8 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         {
             if (remembered.Length == 0 && ArchivedRequestIds.IsClientRequest(_requestId))
                 _failed = _failed.With(local); // the ID was archived before its row was replaced
+            else if (shard.ReplacedRequests.WasReplacedWhileCatchingUp(operation.RecordKey, row, _requestId))
+                _failed = _failed.With(local);
             else
                 AddHolder(local, remembered);
         }
@@ -264,19 +269,19 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
             return CheckedOutcome.Committed;
         ReplicaSet undecided = Undecided;
         _ignored = ReplicaSet.Empty;
-        bool mayBeCommitted = MayBeCommitted(ReplicaSet.Empty, undecided); // an attempt that nobody has reported
+        bool mayBeCommitted = MayBeCommitted(new Attempt([], ReplicaSet.Empty), undecided); // nobody has reported it
         foreach (Attempt attempt in _attempts)
-            mayBeCommitted |= MayBeCommitted(attempt.Holders, undecided);
+            mayBeCommitted |= MayBeCommitted(attempt, undecided);
         return !mayBeCommitted ? CheckedOutcome.NotCommitted
             : undecided.Except(_failed).Except(_unreachable).IsEmpty ? CheckedOutcome.Unknown
             : CheckedOutcome.Waiting;
     }
 
-    private bool MayBeCommitted(ReplicaSet holders, ReplicaSet undecided)
+    private bool MayBeCommitted(Attempt attempt, ReplicaSet undecided)
     {
-        if (!MayBeQuorum(holders.Or(undecided.Except(_unreachable))))
+        if (!MayBeQuorum(attempt.Holders.Or(undecided.Except(_unreachable))))
             return false;
-        if (!AreCutOffFrom(holders, undecided))
+        if (!AreCutOffFrom(attempt, undecided))
             return true;
         _ignored = undecided.Except(_unreachable);
         return false;
@@ -286,9 +291,9 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     /// Whether the replicas that have not answered have not communicated with an attempt's holders since before the
     /// request began. No quorum of both kinds can then have acknowledged or read that attempt.
     /// </summary>
-    private bool AreCutOffFrom(ReplicaSet holders, ReplicaSet undecided)
+    private bool AreCutOffFrom(Attempt attempt, ReplicaSet undecided)
     {
-        bool isOnlyHere = holders.Without(operation.LocalIndex).IsEmpty;
+        bool isOnlyHere = attempt.Holders.Without(operation.LocalIndex).IsEmpty;
         if (_rule.IsMetBy(undecided) || !(isOnlyHere || undecided.Except(_absentForPeers).IsEmpty))
             return false;
         foreach (int replica in undecided.Except(_unreachable))
@@ -299,11 +304,21 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
             bool isComparable =
                 !operation.PlainVersion.IsNone || (operation.Shard.View.IsStalled(node) && Contacts.HasHeardFrom(node));
             if (!isComparable || replica == operation.LocalIndex
-                || !Contacts.IsSilentSince(node, operation.Request.Partition, BeganStamp))
+                || !Contacts.IsSilentSince(node, operation.RecordKey, StampBefore(attempt)))
                 return false;
         }
         return true;
     }
+
+    /// <summary>
+    /// Returns a timestamp that this shard's clock had reached when an attempt arrived. If another node has sent the
+    /// request elsewhere first, the clock has not seen its ID, and that attempt may have a lower version.
+    /// </summary>
+    private ulong StampBefore(Attempt attempt) =>
+        operation.Request is { Session: null, MayBeApplied: true }
+        && !(RecordedReply.StampOf(attempt.Recorded) >= BeganStamp)
+            ? VersionBeforeStart().Stamp
+            : BeganStamp;
 
     private bool MayBeQuorum(ReplicaSet holders) =>
         holders.Without(operation.LocalIndex).IsEmpty

@@ -1,5 +1,7 @@
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Storage;
 
 namespace Torc.Node.Replication.Paxos;
 
@@ -9,7 +11,12 @@ namespace Torc.Node.Replication.Paxos;
 /// partition since before the request began cannot have formed a quorum for it with this node, so the check need not
 /// wait for that peer if it is stalled (it has stopped answering) or down.
 /// </summary>
-internal sealed class PeerContacts(ShardCore shard)
+/// <remarks>
+/// A third party can combine this replica's answer with that of a silent peer: a reader that is not a replica, or the
+/// coordinator of a transaction, even on another shard of this node. This replica then vouches for its row, which
+/// counts as contact with all replicas of that key.
+/// </remarks>
+internal sealed class PeerContacts(ShardForPaxos shard)
 {
     /// <summary>Partitions share this many slots. It is prime, so that the partitions of a shard use all.</summary>
     private const int PartitionSlots = 251;
@@ -17,8 +24,16 @@ internal sealed class PeerContacts(ShardCore shard)
     /// <summary>The slot for messages that may concern any partition.</summary>
     private const int AnyPartition = PartitionSlots;
 
+    private const int KeySlots = 4096;
+
     private ulong[]?[] _stamps = []; // by node ID and slot; null if this process has not heard from the node
-    private readonly ulong[] _vouchedStamps = new ulong[PartitionSlots]; // see TryVouch
+    private readonly ulong[] _vouchedStamps = new ulong[KeySlots];
+
+    /// <summary>
+    /// A timestamp that is below the next one that this shard issues. The clock's latest timestamp would not do,
+    /// because it stands still while the shard is idle, and a write that skips the read does not advance it.
+    /// </summary>
+    private ulong StampOfContact => Math.Max(shard.Clock.Latest + 1, shard.Clock.Read(shard.Now)) - 1;
 
     public void OnMessageFrom(ushort from, in PeerMessage message)
     {
@@ -27,41 +42,95 @@ internal sealed class PeerContacts(ShardCore shard)
         int slot = IsAboutOnePartition(message.Kind) ? message.Partition % PartitionSlots : AnyPartition;
         if (_stamps[from] is null)
             slot = AnyPartition; // an earlier process may have heard from the node
-        (_stamps[from] ??= new ulong[PartitionSlots + 1])[slot] = shard.Clock.Latest;
+        (_stamps[from] ??= new ulong[PartitionSlots + 1])[slot] = StampOfContact;
     }
 
     /// <summary>Whether this process has heard from a node at all.</summary>
     public bool HasHeardFrom(ushort node) => node < _stamps.Length && _stamps[node] is not null;
 
     /// <summary>
-    /// Called before this replica confirms an undecided write of its own to a node that is not a replica. That node
-    /// may complete its quorum with any replica, so this counts as contact with all of them. Returns false if one is
-    /// down or stalled, because the write's outcome could then not be found.
+    /// Called before this replica confirms a row to a reader. Returns false if a replica is down or stalled and the
+    /// row's outcome may be in doubt, because that outcome could then not be found. The reader asks a coordinator.
     /// </summary>
-    public bool TryVouch(ushort partition)
+    public bool TryVouch(ushort reader, in RecordKey key, in RowView row)
     {
-        foreach (ushort node in shard.View.Map!.MembersOf(partition))
-        {
-            if (IsAbsent(node))
-                return false;
-        }
-        OnVouched(partition);
+        if (shard.View.Map!.IsMember(key.Partition, reader) || !(IsUndecidedHere(key, row) || MayBeInDoubt(key, row)))
+            return true;
+        if (HasAbsentReplica(key.Partition))
+            return false;
+        OnVouched(key);
         return true;
     }
 
-    public void OnVouched(ushort partition) => _vouchedStamps[partition % PartitionSlots] = shard.Clock.Latest;
-
-    /// <summary>Whether a node has sent nothing about a partition since the clock reached a timestamp.</summary>
-    public bool IsSilentSince(ushort node, ushort partition, ulong stamp)
+    /// <summary>
+    /// Called before this replica votes for a key of a write batch. A transaction has no other way to commit, so it is
+    /// refused only for the moment in which this shard's own write is undecided.
+    /// </summary>
+    public bool TryVouch(BatchId batch, in BatchKey key, in RowView row)
     {
-        int slot = partition % PartitionSlots;
-        return _vouchedStamps[slot] < stamp
+        if (key.IsPromised && !key.IsWrite)
+            return true; // a replica has read the row from a quorum that agreed
+        RecordKey record = key.RecordKey;
+        bool isUndecided = IsUndecidedHere(record, row);
+        // A replica that lags gets an attempt with the new row. Of three replicas, it is then the second to have it.
+        if (!isUndecided && !MayBeInDoubt(record, row)
+            && !(key.IsWrite && HasManyReplicas(key.Partition) && MayBeInDoubt(record, key.Entry.View())))
+            return true;
+        if (HasAbsentReplica(key.Partition))
+        {
+            if (batch.Node == shard.View.Self && batch.Shard == shard.Index)
+                return true; // the other votes arrive here
+            if (isUndecided && !key.IsPromised) // a hold may be what that write waits for
+                return false;
+        }
+        OnVouched(record);
+        return true;
+    }
+
+    /// <summary>Whether a node has sent nothing about a key's partition since the clock reached a timestamp.</summary>
+    public bool IsSilentSince(ushort node, in RecordKey key, ulong stamp)
+    {
+        int slot = key.Partition % PartitionSlots;
+        return _vouchedStamps[Promises.DbKeyHashOf(key) % KeySlots] < stamp
             && (!HasHeardFrom(node) || Math.Max(_stamps[node]![slot], _stamps[node]![AnyPartition]) < stamp);
     }
 
     /// <summary>Whether a node is down or stalled, and <see cref="IsSilentSince"/> holds.</summary>
-    public bool IsAbsentSince(ushort node, ushort partition, ulong stamp) =>
-        IsAbsent(node) && IsSilentSince(node, partition, stamp);
+    public bool IsAbsentSince(ushort node, in RecordKey key, ulong stamp) =>
+        IsAbsent(node) && IsSilentSince(node, key, stamp);
+
+    private void OnVouched(in RecordKey key) => _vouchedStamps[Promises.DbKeyHashOf(key) % KeySlots] = StampOfContact;
+
+    private bool IsUndecidedHere(in RecordKey key, in RowView row) =>
+        row.MaxVersion.Actor.NodeId == shard.View.Self && shard.IsWriting(Promises.DbKeyHashOf(key));
+
+    /// <summary>
+    /// Whether another node may still check the outcome of a write in the row. Of three replicas, that cannot matter
+    /// for a plain write, because its coordinator has it too, and the two are a quorum.
+    /// </summary>
+    private bool MayBeInDoubt(in RecordKey key, in RowView row)
+    {
+        long sinceMs = shard.Now.WallMs - shard.Options.UpdateLifetimeMs;
+        bool hasManyReplicas = HasManyReplicas(key.Partition);
+        for (ReadOnlySpan<byte> rest = row.RequestIds; RowRequestIds.TryRead(ref rest, out RowRequestEntry entry);)
+        {
+            if (entry.WrittenMs > sinceMs && (entry.Id.HasTime || hasManyReplicas))
+                return true;
+        }
+        return hasManyReplicas && !row.HasRequestIds && row.MaxVersion.WallMs > sinceMs;
+    }
+
+    private bool HasManyReplicas(ushort partition) => shard.View.Map!.MembersOf(partition).Length > 3;
+
+    private bool HasAbsentReplica(ushort partition)
+    {
+        foreach (ushort node in shard.View.Map!.MembersOf(partition))
+        {
+            if (IsAbsent(node))
+                return true;
+        }
+        return false;
+    }
 
     private bool IsAbsent(ushort node) =>
         node != shard.View.Self && (!shard.View.IsUp(node) || shard.View.IsStalled(node));

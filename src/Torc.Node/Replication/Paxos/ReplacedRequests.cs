@@ -29,7 +29,7 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
 
     private readonly record struct Entry(ulong Key, RequestId Id, long UntilMicros);
 
-    private readonly record struct Record(byte[] Answer, long UntilMicros);
+    private readonly record struct Record(byte[] Answer, long UntilMicros, bool WasCatchingUp);
 
     private readonly Queue<Entry> _inOrder = new(), _clientIdsInOrder = new();
     private long _nowMicros, _wallMs;
@@ -60,7 +60,7 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
     /// Remembers the request IDs of a row that a plain write has replaced. This replica may have missed the plain write
     /// itself, and see only a newer row that was built on it.
     /// </summary>
-    public void OnOverwritten(in RecordKey key, ReadOnlySpan<byte> requestIds, in RowView newer)
+    public void OnOverwritten(in RecordKey key, ReadOnlySpan<byte> requestIds, in RowView newer, bool isCatchingUp)
     {
         if (ArchivedRequestIds.MayNeedTrim(requestIds))
             AddArchivedReplies(key, requestIds, newer.RequestIds);
@@ -68,7 +68,7 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
         while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry entry))
         {
             if (WasReplaced(entry, newer, followsPlainWrite))
-                Add(key, entry);
+                Add(key, entry, isCatchingUp);
         }
     }
 
@@ -114,6 +114,11 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
         answer = known.Answer;
         return true;
     }
+
+    /// <summary>Whether the attempt that <see cref="TryFind"/> reports left a replica that was not in sync.</summary>
+    public bool WasReplacedWhileCatchingUp(in RecordKey key, in RowView row, RequestId id) =>
+        _answers.GetValueOrDefault((Promises.DbKeyHashOf(key), id)).WasCatchingUp
+        && !RowRequestIds.TryFind(row.RequestIds, id, out _);
 
     /// <summary>
     /// Whether the row may lack the ID of an applied request, because a newer plain write replaced the row that had it,
@@ -202,14 +207,14 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
             && ageMicros < clientIdLifeMicros && !RowRequestIds.TryFind(newer.RequestIds, entry.Id, out _);
     }
 
-    private void Add(in RecordKey key, in RowRequestEntry entry)
+    private void Add(in RecordKey key, in RowRequestEntry entry, bool isCatchingUp = false)
     {
         ulong keyHash = Promises.DbKeyHashOf(key);
         if (_answers.TryGetValue((keyHash, entry.Id), out Record known) && entry.Reply.SequenceEqual(known.Answer))
             return;
         bool isByClient = entry.Id.Node == RequestId.ClientSuppliedNode;
         long untilMicros = _nowMicros + (isByClient ? clientIdLifeMicros : lifeMicros);
-        _answers[(keyHash, entry.Id)] = new Record(entry.Reply.ToArray(), untilMicros);
+        _answers[(keyHash, entry.Id)] = new Record(entry.Reply.ToArray(), untilMicros, isCatchingUp);
         (isByClient ? _clientIdsInOrder : _inOrder).Enqueue(new Entry(keyHash, entry.Id, untilMicros));
         // The block itself is remembered too, so that repeated reads of a flushed row do not unpack it again.
         if (!ArchivedRequestIds.IsBlock(entry.Id) || _wallMs - entry.WrittenMs >= InDoubtRequests.ClientIdLifetimeMs)

@@ -29,6 +29,9 @@ internal sealed class ReplacedWrites(NodeOptions options, int partitions)
 {
     private const int BlockEntries = 64;
 
+    /// <summary>The second copy of a write that a client waits for arrives within milliseconds.</summary>
+    private const int RecentEntriesMax = 4096;
+
     /// <summary>A write has one timeout for its first attempt, and another for its retries.</summary>
     private readonly long _lifeMs = (2L * options.OperationTimeoutMs) + options.ClockSkewMsMax;
 
@@ -68,8 +71,8 @@ internal sealed class ReplacedWrites(NodeOptions options, int partitions)
     }
 
     /// <summary>
-    /// Called when a partition's writes up to a timestamp leave without entries, because FLUSHDB does not read them, or
-    /// because the replica was catching up when it stored them.
+    /// Called when a partition's writes up to a timestamp leave without entries, because FLUSHDB does not read them, a
+    /// record is damaged, or the replica was catching up when it stored them.
     /// </summary>
     public void Forget(ushort partition, ulong stamp) =>
         _droppedUpTo[partition] = Math.Max(_droppedUpTo[partition], stamp);
@@ -85,7 +88,7 @@ internal sealed class ReplacedWrites(NodeOptions options, int partitions)
     /// </param>
     public WriteEvidence Find(in RecordKey key, Version written, in RowView row, ulong collectedUpTo, bool isInSync)
     {
-        if (row.BaseVersion == written || Contains(key, written))
+        if (row.BaseVersion == written || Contains(key, written, _first))
             return isInSync ? WriteEvidence.Stored : WriteEvidence.Unknown;
         ulong forgottenUpTo = Math.Max(Math.Max(_forgottenUpTo, _startStamp), _droppedUpTo[key.Partition]);
         bool mayBeForgotten = (row.MaxVersion > written || !isInSync) && written.Stamp <= forgottenUpTo;
@@ -95,14 +98,14 @@ internal sealed class ReplacedWrites(NodeOptions options, int partitions)
     /// <summary>Whether an earlier process may have stored a version whose request can still be running.</summary>
     public bool PredatesStart(Version version) => version.Stamp <= _startStamp;
 
-    /// <summary>Returns whether a write has an entry, unless it is so old that the search would be long.</summary>
+    /// <summary>Searches only the newest entries, because every superseded write asks, including each hint.</summary>
     public bool ContainsRecent(in RecordKey key, Version written) =>
-        written.Stamp > _recentAbove && Contains(key, written);
+        written.Stamp > _recentAbove && Contains(key, written, Math.Max(_first, _end - RecentEntriesMax));
 
-    private bool Contains(in RecordKey key, Version written)
+    private bool Contains(in RecordKey key, Version written, long first)
     {
         ulong hash = HashOf(key, written);
-        for (long end = _end; end > _first;)
+        for (long end = _end; end > first;)
         {
             long start = (end - 1) / BlockEntries * BlockEntries;
             if (_blocks[IndexOf(start) / BlockEntries].Newest < written.Stamp)

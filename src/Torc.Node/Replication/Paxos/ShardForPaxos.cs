@@ -74,6 +74,10 @@ internal sealed class ShardForPaxos(Shard shard) : ShardCore(shard)
     public void Notify(Request request, KeyEventList events) => Shard.Notify(request, events);
     // Forwards an update to a replica that either commits it in one round trip or declines it.
     public void OfferToProposer(Request request, ushort proposer) => Shard.OfferToProposer(request, proposer);
+    // Whether a plain write or an update of the key may be in progress with this node as its coordinator.
+    public bool IsWriting(ulong dbKeyHash) =>
+        Shard.For.Quorum.OverlappingWrites.LastOf(dbKeyHash) is not null
+        || Shard.KeyGate.HolderOf(dbKeyHash) is not null;
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
     // Runs the request here, or forwards it to its coordinator.
     public void Route(Request request, int coordinator = Router.None) => Shard.Route(request, coordinator);

@@ -384,7 +384,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     private bool CanSenderConfirm(in RowView row) =>
         Request.DirectReadEpoch == Map.EpochOf(Request.Partition) && MayCoordinate && _followers.Count == 0
         && !row.LacksValue && !Request.IsLinearizable && (Shard.WantedEvents & KeyEventKinds.Missed) == 0
-        && Shard.ReplicaRequests.TryVouch(Request.OriginNode, RecordKey, row);
+        && Shard.PeerContacts.TryVouch(Request.OriginNode, RecordKey, row);
 
     /// <summary>The next sharing read that is still waiting. The caller ends it and returns it to the pool.</summary>
     private ReadOperation? NextFollower()

@@ -50,6 +50,7 @@ internal sealed class ShardForQuorum(Shard shard) : ShardCore(shard)
     public KeyLocks Locks => Shard.Locks; // keys locked by prepared transactions
     public PagedRows Paging => Shard.Paging; // large collections that are only partly in memory
     public OperationPool Pool => Shard.Pool;
+    public PeerContacts PeerContacts => Shard.PeerContacts; // when each peer was last heard from
     public Promises Promises => Shard.Promises; // Paxos promises to reject older writes of a key
     public ChosenVersions ChosenVersions => Shard.ChosenVersions; // versions known to be committed by Paxos
     // Remembers which requests were applied to rows that have since been overwritten, to detect retries.

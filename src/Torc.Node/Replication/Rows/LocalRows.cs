@@ -737,6 +737,10 @@ internal sealed class LocalRows(
     private static ulong ChangeIdOf(in RecordKey key, in RowView current, in RowView row) => StableHash.Combine(
         Promises.DbKeyHashOf(key), row.IsSingleVersion ? row.Digest : StableHash.Combine(current.Digest, row.Digest));
 
+    /// <summary>Whether this replica may lack committed writes of a key.</summary>
+    public bool IsCatchingUp(in RecordKey key) => !syncState.IsInSync(key.Partition)
+        && !(Conflicts.IsActiveActive(key.Keyspace) && syncState.LocallyInSyncFlags[key.Partition]);
+
     private void RememberWrite(in RecordKey key, Version replacedVersion)
     {
         if (syncState.IsInSync(key.Partition))
@@ -750,7 +754,7 @@ internal sealed class LocalRows(
     private void RememberRequests(in RecordKey key, in RowView current, in RowView row, bool forgets)
     {
         if (current.HasRequestIds)
-            replaced.OnOverwritten(key, current.RequestIds, row);
+            replaced.OnOverwritten(key, current.RequestIds, row, IsCatchingUp(key));
         if (forgets)
             replaced.Add(key, row.RequestIds);
     }

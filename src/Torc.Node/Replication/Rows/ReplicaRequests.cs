@@ -245,7 +245,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     /// <summary>
     /// Returns the answer to a write that is older than the local row. A plain write counts as applied if this replica
     /// has stored it before, or has an update that was built on it, because it can arrive more than once: from its
-    /// coordinator, and through the repairs of reads.
+    /// coordinator, and through the repairs of reads. A replaced write does not count under a promise, because its
+    /// retry may have found that no quorum has stored it.
     /// </summary>
     public WriteStatus StatusOfOlder(in RecordKey key, in RowView written, ColdRead? finished)
     {
@@ -255,7 +256,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         RequestId id = RequestId.OfWrite(written.BaseVersion);
         if (RowRequestIds.TryFind(row.RequestIds, id, out ReadOnlySpan<byte> recorded)
             ? RecordedReply.IsOf(recorded, written.BaseVersion)
-            : shard.ReplacedWrites.ContainsRecent(key, written.BaseVersion))
+            : shard.Promises.Of(key).IsNone && shard.ReplacedWrites.ContainsRecent(key, written.BaseVersion))
             return WriteStatus.Applied;
         bool isMissed = row.HasRequestIds && recorded.IsEmpty && shard.View.Map!.Level >= ClusterLevel.OverlookedWrites;
         return isMissed ? WriteStatus.MissedByLaterUpdate : WriteStatus.Superseded;
@@ -578,7 +579,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         }
         if ((read.Watermarks is { } requester
                 && !GcFence.MayAnswer(from, message.Partition, requester, hasRecord: outcome == FindOutcome.Found))
-            || (!read.WantsData && !TryVouch(from, key, row)))
+            || (!read.WantsData && !shard.PeerContacts.TryVouch(from, key, row)))
         {
             ReadReply.WriteFailure(
                 shard.Outbox.WhenDurable(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
@@ -608,22 +609,6 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         return true;
     }
 
-    /// <summary>Whether a node may count this row toward its quorum (<see cref="PeerContacts.TryVouch"/>).</summary>
-    public bool TryVouch(ushort reader, in RecordKey key, in RowView row)
-    {
-        ClusterMap map = shard.View.Map!;
-        bool isOwn = row.MaxVersion.Actor == shard.Clock.Actor;
-        // Of more than three replicas, a quorum can have a write without its coordinator confirming it.
-        bool hasManyReplicas = map.MembersOf(key.Partition).Length > 3;
-        if (!(isOwn || hasManyReplicas) || reader == shard.View.Self || map.IsMember(key.Partition, reader))
-            return true;
-        if (isOwn && shard.IsWriting(Promises.DbKeyHashOf(key)))
-            return shard.PeerContacts.TryVouch(key.Partition);
-        if (hasManyReplicas)
-            shard.PeerContacts.OnVouched(key.Partition);
-        return true;
-    }
-
     private void AnswerAlreadyApplied(
         ushort to, in RecordKey key, in PromiseMessage promise, in RowView row, byte[] answer)
     {
@@ -632,16 +617,25 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         ReadOnlySpan<ushort> members = since.IsNone ? [] : shard.View.Map!.MembersOf(key.Partition);
         for (int replica = 0; replica < members.Length; replica++)
         {
-            if (shard.PeerContacts.IsAbsentSince(members[replica], key.Partition, since.Stamp)
+            if (shard.PeerContacts.IsAbsentSince(members[replica], key, since.Stamp)
                 && !shard.ReplacedWrites.PredatesStart(since)) // an earlier process may have heard from it
                 absent = absent.With(replica);
         }
         bool isInRow = !since.IsNone
             && (row.BaseVersion == since || RowRequestIds.TryFind(row.RequestIds, promise.RequestId, out _));
+        bool isUnknown = !since.IsNone && MayHaveStoredWhileCatchingUp(key, row, promise.RequestId);
         ReadReply.WriteAlreadyApplied(
-            shard.Outbox.WhenDurable(to), key.Partition, promise.Read.Operation, answer, absent,
+            shard.Outbox.WhenDurable(to), key.Partition, promise.Read.Operation, isUnknown ? [] : answer, absent,
             includingRow: isInRow ? row.MaxVersion : Version.None);
     }
+
+    /// <summary>
+    /// Whether this replica's attempt of a request must not count toward a quorum, because a newer row that the replica
+    /// had lost might have superseded it. The new replicas of a moving partition have lost nothing.
+    /// </summary>
+    public bool MayHaveStoredWhileCatchingUp(in RecordKey key, in RowView row, RequestId id) =>
+        shard.IsReplicaOf(key.Partition)
+        && (shard.Rows.IsCatchingUp(key) || shard.ReplacedRequests.WasReplacedWhileCatchingUp(key, row, id));
 
     private bool TryHint(ushort from, in PeerMessage message, ColdRead? finished)
     {

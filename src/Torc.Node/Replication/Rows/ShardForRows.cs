@@ -54,10 +54,6 @@ internal sealed class ShardForRows(Shard shard) : ShardCore(shard)
         Shard.ApplyReplicated(key, delta, finished);
     public bool IsBehind(int partition) => Shard.IsBehind(partition); // it catches up because its replica set shrinks
     public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition); // within this data center
-    // Whether a plain write or an update of the key may be in progress with this node as its coordinator.
-    public bool IsWriting(ulong dbKeyHash) =>
-        Shard.For.Quorum.OverlappingWrites.LastOf(dbKeyHash) is not null
-        || Shard.KeyGate.HolderOf(dbKeyHash) is not null;
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
     public void OnWriteDropped(ushort partition) => Shard.OnWriteDropped(partition); // schedules a repair
     public void OnWriteRefused(in RecordKey key, Version expected) => Shard.OnWriteRefused(key, expected);

@@ -176,7 +176,7 @@ public sealed class Shard
         RefusedForwards = new RefusedForwards(Operations);
         StalledForwards = new StalledForwards(For.Routing, _routing);
         HoldLocations = new HoldLocations(For.Holds);
-        PeerContacts = new PeerContacts(For.Core);
+        PeerContacts = new PeerContacts(For.Paxos);
         InDoubt = new InDoubtRequests(For.Paxos);
         OneRound = new OneRoundCommands(For.Paxos);
         Hints = new HintStore(For.Hints);
@@ -860,6 +860,7 @@ public sealed class Shard
         if (View.Map!.MembersOf(partition).Length == 1)
             return;
         SetInSync(partition, false);
+        ReplacedWrites.Forget(partition, Clock.Latest);
         GcWatermarks.Invalidate(partition);
         Rows.Observers.OnDamaged(partition);
         _repair.CatchUp.OnDamaged(partition);

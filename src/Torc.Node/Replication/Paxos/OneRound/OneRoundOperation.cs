@@ -138,7 +138,7 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
             return;
         _wasOverwritten = true;
         // The newer write drops the proposed row's request IDs, so remember them for detecting retries.
-        Shard.ReplacedRequests.OnOverwritten(RecordKey, ProposedRow().RequestIds, written);
+        Shard.ReplacedRequests.OnOverwritten(RecordKey, ProposedRow().RequestIds, written, isCatchingUp: false);
     }
 
     public override void Prefetch()

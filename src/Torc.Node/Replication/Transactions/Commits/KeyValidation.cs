@@ -97,7 +97,7 @@ internal sealed class KeyValidation(ShardForCommits shard)
         // delete or evict a row without leaving a tombstone, so its digest must match.
         bool mayLag = shard.View.Map!.MembersOf(key.Partition).Length > 1;
         bool isValid = (mayLag && version < key.ValidBelow) || row.Digest == key.Digest;
-        if (isValid && !key.IsPromised && !shard.ReplicaRequests.TryVouch(prepare.Batch.Node, key.RecordKey, row))
+        if (isValid && mayLag && !shard.PeerContacts.TryVouch(prepare.Batch, key, row))
             return KeyVote.Conflict;
         if (isValid && (!key.Entry.IsPatch || key.Entry.IsPatchFor(row)))
             return KeyVote.Prepared;

@@ -35,6 +35,7 @@ internal sealed class ShardForCommits(Shard shard) : ShardCore(shard)
     public OneRoundCommands OneRound => Shard.OneRound; // runs single-key atomic updates in one round trip
     public PlacementGate Placement => Shard.Placement; // checks that a sender agrees on a partition's replicas
     public Prefetcher Prefetcher => Shard.Prefetcher; // loads rows into the CPU cache before they are needed
+    public PeerContacts PeerContacts => Shard.PeerContacts; // when each peer was last heard from
     public Promises Promises => Shard.Promises; // Paxos promises to reject older writes of a key
     public KeyQueues Queues => Shard.Queues; // the requests that cannot start yet, by key
     public ChosenVersions ChosenVersions => Shard.ChosenVersions; // row versions that Paxos is known to have chosen

@@ -60,6 +60,35 @@ public sealed class ReplacedWritesTests
         writes.Capacity.ShouldBe(64);
     }
 
+    /// <summary>Every hint that is older than the local row causes such a search.</summary>
+    [Fact]
+    public void Only_an_outcome_check_searches_the_whole_ring()
+    {
+        var writes = new ReplacedWrites(new NodeOptions(), partitions: 1);
+        Tick(writes, 0);
+        for (ulong actor = 1; actor <= 100_000; actor++)
+            writes.Add(Key, VersionAt(1, actor));
+
+        writes.ContainsRecent(Key, VersionAt(1, actor: 99_000)).ShouldBeTrue();
+        writes.ContainsRecent(Key, VersionAt(1, actor: 90_000)).ShouldBeFalse();
+        Find(writes, VersionAt(1, actor: 1)).ShouldBe(WriteEvidence.Stored);
+    }
+
+    [Fact]
+    public void A_replica_with_a_damaged_record_does_not_deny_an_earlier_write()
+    {
+        var cluster = new LoopCluster(3, partitions: 1, shards: 1);
+        cluster[0].CallAndWait("SET", "key", "value").ShouldBe("+OK");
+        var written = new Version(cluster[0].Node.Shards[0].Clock.Latest, cluster[0].Node.Shards[0].Clock.Actor.Value);
+
+        cluster[1].ShardTurn(0, shard =>
+        {
+            shard.OnDamagedRecord(partition: 0);
+            shard.ReplacedWrites.Find(Key, written, RowView.Absent, collectedUpTo: 0, shard.IsInSync(0))
+                .ShouldBe(WriteEvidence.Unknown);
+        });
+    }
+
     private static Version VersionAt(long ms, ulong actor) => new((ulong)(StartMs + ms) << Version.CounterBits, actor);
 
     private static void Tick(ReplacedWrites writes, long ms) =>

@@ -21,18 +21,18 @@ internal sealed class StagedCluster
 {
     public const int RecordSweepMs = 2_000;
 
-    private readonly List<(int From, int To, PeerMessageKind Kind, Action<Shard> Deliver)> _delayed = [];
+    private readonly List<(int From, int To, PeerMessageKind Kind, int Shard, Action<Shard> Deliver)> _delayed = [];
     private readonly int[] _nodes;
     private readonly Defect _defect;
     private Func<int, int, PeerMessageKind, bool> _isDelayed = static (_, _, _) => false;
 
-    public StagedCluster(int[] nodes, Defect defect = Defect.None, bool hasDisks = false, int sites = 1)
+    public StagedCluster(int[] nodes, Defect defect = Defect.None, bool hasDisks = false, int sites = 1, int shards = 1)
     {
         _nodes = nodes;
         _defect = defect;
         StorageOptions? storage = hasDisks ? new() { SegmentBytes = 1 << 18, Durability = Durability.Always } : null;
         Cluster = new LoopCluster(
-            nodes.Length, partitions: 4, shards: 1, storage: storage, dataCenters: sites,
+            nodes.Length, partitions: 4, shards, storage: storage, dataCenters: sites,
             factor: nodes.Length == 5 ? 5 : 3, options: new() { CommitRecordSweepMs = RecordSweepMs });
         // Commits can take an extra round trip for UpdateLifetimeMs after startup, so skip that period.
         Cluster.Elapse(int.CreateChecked(Cluster.Options.UpdateLifetimeMs));
@@ -78,9 +78,9 @@ internal sealed class StagedCluster
         _isDelayed = isDelayed;
         while (_delayed.FindIndex(pending => !isDelayed(pending.From, pending.To, pending.Kind)) is >= 0 and int index)
         {
-            (_, int to, _, Action<Shard> deliver) = _delayed[index];
+            (_, int to, _, int shard, Action<Shard> deliver) = _delayed[index];
             _delayed.RemoveAt(index);
-            this[to].ShardTurn(0, deliver);
+            this[to].ShardTurn(shard, deliver);
         }
         Cluster.Run();
     }
@@ -166,7 +166,7 @@ internal sealed class StagedCluster
             int sender = Array.IndexOf(stage._nodes, (int)from);
             bool isProbe = kind is PeerMessageKind.Ping or PeerMessageKind.Pong;
             if (sender != role && !isProbe && stage._isDelayed(sender, role, kind))
-                stage._delayed.Add((sender, role, kind, Pass));
+                stage._delayed.Add((sender, role, kind, shard.Index, Pass));
             else
                 Pass(shard);
 
