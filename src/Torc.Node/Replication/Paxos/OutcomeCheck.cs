@@ -62,6 +62,9 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     /// <summary>The replicas that had that attempt.</summary>
     public ReplicaSet CommittedHolders => Committed.Holders;
 
+    /// <summary>Whether the result relies on the silence of a replica.</summary>
+    public bool HasIgnoredReplica => !_ignored.IsEmpty;
+
     /// <summary>Whether any other replica has had an attempt.</summary>
     public bool HasOtherHolders => !_applied.Without(operation.LocalIndex).IsEmpty;
 

@@ -68,6 +68,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private Version _replyVersion; // of the attempt whose reply is in Reply, or none
     private bool _maySkipRead;
     private bool _hasCheckedOutcome;
+    private bool _overridesSilence; // the latest run replaces an attempt that a silent replica may have
     private bool _isTtlRefused; // by the latest run of the handler
     private bool _isUnrecorded; // the latest write is for a forwarded command, but does not record its ID
     private bool _isCounted; // the command is already in the keyspace statistics
@@ -171,6 +172,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _expired = default;
         _earlier = EarlierOutcome.Unknown;
         _hasCheckedOutcome = false;
+        _overridesSilence = false;
         _isUnrecorded = false;
         _batch.Clear();
         _edit = null;
@@ -418,7 +420,15 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     protected override void OnSending()
     {
         base.OnSending();
+        RetractOverriddenAttempt();
         _earlier = EarlierOutcome.Unknown; // this attempt may be committed without this node learning of it
+    }
+
+    private void RetractOverriddenAttempt()
+    {
+        if (_overridesSilence)
+            Shard.ReplacedRequests.Retract(RecordKey, Request.RequestId);
+        _overridesSilence = false;
     }
 
     public override void OnSuperseded(Version winner)
@@ -429,6 +439,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     protected override void OnAnswering()
     {
+        RetractOverriddenAttempt();
         _batch.OnAcknowledged();
         if (_isUnrecorded)
             Shard.InDoubt.AnsweredWithoutWrite(Request, Reply.Written);
@@ -481,6 +492,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     {
         Phase = UpdatePhase.Local;
         _maySkipRead = false;
+        _overridesSilence = false;
         _batch.Clear();
         WritePhase.Reset();
         Shard.Operations.AssignNewId(this);
@@ -664,6 +676,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         if (!isApplied && TryEndIfAttemptMayBeForgotten(row))
             return;
+        _overridesSilence = !isApplied && _earlier == EarlierOutcome.NoneBelowCheck && _outcomeCheck.HasIgnoredReplica;
         bool isAgreed = IsSettled(row, hasRead: last.IsNone, isApplied);
         bool changes = !isApplied && TryRunHandler(row, stamp, out isUnconditionalUpdate);
         if (TryHandleAbandonedRun(maySkipRead: !last.IsNone))

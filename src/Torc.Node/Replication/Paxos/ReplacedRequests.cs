@@ -29,7 +29,19 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
 
     private readonly record struct Entry(ulong Key, RequestId Id, long UntilMicros);
 
-    private readonly record struct Record(byte[] Answer, long UntilMicros, bool WasCatchingUp);
+    /// <param name="Position">The entry's place in its row's list.</param>
+    private readonly record struct Record(byte[] Answer, long UntilMicros, ReplacedRow? Row, int Position)
+    {
+        public bool IsRetracted => Position >= Row?.RetractedFrom;
+    }
+
+    /// <summary>The state that the entries of one overwritten row share.</summary>
+    private sealed class ReplacedRow(bool wasCatchingUp)
+    {
+        public bool WasCatchingUp => wasCatchingUp;
+
+        public int RetractedFrom { get; set; } = int.MaxValue;
+    }
 
     private readonly Queue<Entry> _inOrder = new(), _clientIdsInOrder = new();
     private long _nowMicros, _wallMs;
@@ -65,11 +77,22 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
         if (ArchivedRequestIds.MayNeedTrim(requestIds))
             AddArchivedReplies(key, requestIds, newer.RequestIds);
         bool followsPlainWrite = RowRequestIds.FollowsPlainWrite(newer, requestIds);
-        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry entry))
+        ReplacedRow? row = null;
+        for (int position = 0; RowRequestIds.TryRead(ref requestIds, out RowRequestEntry entry); position++)
         {
             if (WasReplaced(entry, newer, followsPlainWrite))
-                Add(key, entry, isCatchingUp);
+                Add(key, entry, row ??= new ReplacedRow(isCatchingUp), position);
         }
+    }
+
+    /// <summary>
+    /// Stops reporting an attempt, and those that were built on it, because its request has run again without the
+    /// answer of a silent replica. If that replica has them too, they must not form a quorum when it returns.
+    /// </summary>
+    public void Retract(in RecordKey key, RequestId id)
+    {
+        if (_answers.GetValueOrDefault((Promises.DbKeyHashOf(key), id)) is { Row: { } row } known)
+            row.RetractedFrom = Math.Min(row.RetractedFrom, known.Position);
     }
 
     /// <summary>Finds a request in an older row that <see cref="OnOverwritten"/> would remember.</summary>
@@ -108,7 +131,7 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
     public bool TryFind(in RecordKey key, in RowView row, RequestId id, out byte[] answer)
     {
         answer = [];
-        if (IsEmpty || !_answers.TryGetValue((Promises.DbKeyHashOf(key), id), out Record known)
+        if (IsEmpty || !_answers.TryGetValue((Promises.DbKeyHashOf(key), id), out Record known) || known.IsRetracted
             || RowRequestIds.TryFind(row.RequestIds, id, out _))
             return false;
         answer = known.Answer;
@@ -117,7 +140,7 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
 
     /// <summary>Whether the attempt that <see cref="TryFind"/> reports left a replica that was not in sync.</summary>
     public bool WasReplacedWhileCatchingUp(in RecordKey key, in RowView row, RequestId id) =>
-        _answers.GetValueOrDefault((Promises.DbKeyHashOf(key), id)).WasCatchingUp
+        _answers.GetValueOrDefault((Promises.DbKeyHashOf(key), id)).Row is { WasCatchingUp: true }
         && !RowRequestIds.TryFind(row.RequestIds, id, out _);
 
     /// <summary>
@@ -207,14 +230,15 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
             && ageMicros < clientIdLifeMicros && !RowRequestIds.TryFind(newer.RequestIds, entry.Id, out _);
     }
 
-    private void Add(in RecordKey key, in RowRequestEntry entry, bool isCatchingUp = false)
+    private void Add(in RecordKey key, in RowRequestEntry entry, ReplacedRow? row = null, int position = 0)
     {
         ulong keyHash = Promises.DbKeyHashOf(key);
-        if (_answers.TryGetValue((keyHash, entry.Id), out Record known) && entry.Reply.SequenceEqual(known.Answer))
+        if (_answers.TryGetValue((keyHash, entry.Id), out Record known) && !known.IsRetracted
+            && entry.Reply.SequenceEqual(known.Answer))
             return;
         bool isByClient = entry.Id.Node == RequestId.ClientSuppliedNode;
         long untilMicros = _nowMicros + (isByClient ? clientIdLifeMicros : lifeMicros);
-        _answers[(keyHash, entry.Id)] = new Record(entry.Reply.ToArray(), untilMicros, isCatchingUp);
+        _answers[(keyHash, entry.Id)] = new Record(entry.Reply.ToArray(), untilMicros, row, position);
         (isByClient ? _clientIdsInOrder : _inOrder).Enqueue(new Entry(keyHash, entry.Id, untilMicros));
         // The block itself is remembered too, so that repeated reads of a flushed row do not unpack it again.
         if (!ArchivedRequestIds.IsBlock(entry.Id) || _wallMs - entry.WrittenMs >= InDoubtRequests.ClientIdLifetimeMs)
