@@ -56,8 +56,10 @@ internal sealed class WatermarkOperation : Operation
 
     public override void OnPeerDown(ushort node)
     {
-        if (!_leftOut.Contains(node))
-            End();
+        if (_leftOut.Contains(node))
+            return;
+        Unregister();
+        Shard.Tombstones.Scheduler.OnInterrupted(_partition);
     }
 
     public override void OnTimeout() => End();

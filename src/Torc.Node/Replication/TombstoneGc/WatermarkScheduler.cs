@@ -86,6 +86,13 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         Pause(partition, Shorten(wasRaised && shard.Store.Cache.Evicts ? PauseWhenEvictingMs : PauseMs));
     }
 
+    /// <summary>An attempt has lost a participant. That says nothing about the clocks, so the lag stays.</summary>
+    public void OnInterrupted(ushort partition)
+    {
+        _inProgress.Remove(partition);
+        Pause(partition, Shorten(PauseMs));
+    }
+
     /// <inheritdoc cref="Tombstones.RequestWatermark"/>
     public void Request(ushort partition) => _requestedMicros[partition] ??= shard.Now.MonotonicMicros;
 

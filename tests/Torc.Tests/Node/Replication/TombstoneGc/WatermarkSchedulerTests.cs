@@ -41,6 +41,29 @@ public sealed class WatermarkSchedulerTests
         cluster[0].Records().ShouldBe(0);
     }
 
+    [Fact]
+    public void Attempts_that_lose_a_participant_do_not_make_the_next_watermark_older()
+    {
+        var cluster = new LoopCluster(3, partitions: 1, shards: 1, options: new() { TombstoneAgeMs = AgeMs });
+        cluster[0].Call("SET", "k", "v");
+        cluster[0].Call("DEL", "k").ShouldBe(":1");
+        cluster.Elapse(1_000);
+        cluster[0].ShardTurn(0, shard =>
+        {
+            for (int attempt = 0; attempt < 10; attempt++)
+            {
+                var operation = new WatermarkOperation(shard.For.TombstoneGc, 0, stamp: 1, shard.View.Map!, []);
+                shard.Operations.Add(operation, long.MaxValue);
+                operation.OnPeerDown(2);
+            }
+        });
+
+        for (int step = 0; step < 300 && cluster[0].Node.Shards[0].Tombstones.WatermarkMs(0) == 0; step++)
+            cluster.Elapse(100);
+
+        (cluster.WallMs - cluster[0].Node.Shards[0].Tombstones.WatermarkMs(0)).ShouldBeLessThan(4_000);
+    }
+
     // With two nodes, neither can tell that its own clock is the wrong one.
     [Fact]
     public void An_attempt_by_a_node_whose_clock_was_ahead_does_not_block_later_attempts()
