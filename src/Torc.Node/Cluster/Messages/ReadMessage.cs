@@ -144,10 +144,13 @@ public readonly ref struct ReadMessage
 /// <summary>
 /// A replica's reply to a read: <c>operation u64 | status u8 | in sync u8 | has data u8 | digest u64 | version 16 | row
 /// blob</c>. An absent row has digest 0 and no version. The reply to a <see cref="ReadMessage.OutcomeSince"/> has
-/// <see cref="AbsentReplicas"/> in place of the digest, and a version only if <see cref="IsInRow"/>.
+/// <see cref="AbsentReplicas"/> in the low 16 bits of the digest, <see cref="HasSuccessor"/> in the next, and a version
+/// only if <see cref="IsInRow"/>.
 /// </summary>
 public readonly ref struct ReadReply
 {
+    private const ulong SuccessorFlag = 1 << 16;
+
     public ulong Operation { get; private init; }
 
     public ReadStatus Status { get; private init; }
@@ -172,6 +175,9 @@ public readonly ref struct ReadReply
 
     /// <summary>The replicas that are down or stalled, and were silent since the request began.</summary>
     public ReplicaSet AbsentReplicas => new(Status == ReadStatus.AlreadyApplied ? (ushort)Digest : default);
+
+    /// <summary>Whether the sender has had another request that was built on the attempt.</summary>
+    public bool HasSuccessor => Status == ReadStatus.AlreadyApplied && (Digest & SuccessorFlag) != 0;
 
     /// <summary>Whether the sender's current row still includes the attempt.</summary>
     public bool IsInRow => Status == ReadStatus.AlreadyApplied && !MaxVersion.IsNone;
@@ -208,10 +214,10 @@ public readonly ref struct ReadReply
 
     public static void WriteAlreadyApplied(
         PeerBuffer to, ushort partition, ulong operation, ReadOnlySpan<byte> answer, ReplicaSet absent = default,
-        Version includingRow = default)
+        Version includingRow = default, bool hasSuccessor = false)
     {
         ByteWriter body = Header(to, partition, operation, ReadStatus.AlreadyApplied, isInSync: true, withData: false);
-        body.WriteUInt64(absent.Bits);
+        body.WriteUInt64(absent.Bits | (hasSuccessor ? SuccessorFlag : 0));
         body.WriteVersion(includingRow);
         body.WriteBlob(answer);
         to.End();

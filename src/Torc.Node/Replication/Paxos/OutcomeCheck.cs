@@ -45,6 +45,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     private ReplicaSet _applied, _notApplied, _failed;
     private ReplicaSet _unreachable; // down since before the request
     private ReplicaSet _absentForPeers; // absent since the request began, for every peer that holds an attempt
+    private ReplicaSet _withSuccessor; // peers that have had another request on top of an attempt
     private ReplicaSet _ignored; // the result relies on their silence
     private bool _isInSomeRow; // some replica's current row still has an attempt
 
@@ -124,7 +125,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         int local = operation.LocalIndex;
         (_rule, _requestId) = (rule, requestId);
         _since = operation.Map.Level >= ClusterLevel.RememberedWrites ? VersionBeforeStart() : Version.None;
-        _applied = _notApplied = _failed = _unreachable = ReplicaSet.Empty;
+        _applied = _notApplied = _failed = _unreachable = _withSuccessor = ReplicaSet.Empty;
         _absentForPeers = ReplicaSet.FirstN(operation.Replicas.Length);
         _attempts.Clear();
         _isInSomeRow = false;
@@ -187,6 +188,8 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         Count(replica, reply.Answer, reply.Status == ReadStatus.Answered && !mayHaveRestarted, reply.Row);
         if (_applied.Contains(replica))
             _absentForPeers = mayHaveRestarted ? ReplicaSet.Empty : _absentForPeers.And(reply.AbsentReplicas);
+        if (reply.HasSuccessor)
+            _withSuccessor = _withSuccessor.With(replica);
         _isInSomeRow |= reply.IsInRow;
         return Decide();
     }
@@ -297,7 +300,9 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     private bool AreCutOffFrom(Attempt attempt, ReplicaSet undecided)
     {
         bool isOnlyHere = attempt.Holders.Without(operation.LocalIndex).IsEmpty;
-        if (_rule.IsMetBy(undecided) || !(isOnlyHere || undecided.Except(_absentForPeers).IsEmpty))
+        // Only this node's copy of a successor can be retracted, so the peers' copies must not be able to commit it.
+        if (_rule.IsMetBy(undecided.Or(_withSuccessor))
+            || !(isOnlyHere || undecided.Except(_absentForPeers).IsEmpty))
             return false;
         foreach (int replica in undecided.Except(_unreachable))
         {

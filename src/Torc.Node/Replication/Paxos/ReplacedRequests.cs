@@ -40,6 +40,8 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
     {
         public bool WasCatchingUp => wasCatchingUp;
 
+        public int LastPosition { get; set; }
+
         public int RetractedFrom { get; set; } = int.MaxValue;
     }
 
@@ -80,8 +82,11 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
         ReplacedRow? row = null;
         for (int position = 0; RowRequestIds.TryRead(ref requestIds, out RowRequestEntry entry); position++)
         {
-            if (WasReplaced(entry, newer, followsPlainWrite))
-                Add(key, entry, row ??= new ReplacedRow(isCatchingUp), position);
+            if (!WasReplaced(entry, newer, followsPlainWrite))
+                continue;
+            row ??= new ReplacedRow(isCatchingUp);
+            row.LastPosition = position;
+            Add(key, entry, row, position);
         }
     }
 
@@ -136,6 +141,20 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
             return false;
         answer = known.Answer;
         return true;
+    }
+
+    /// <summary>Whether this replica has, or has had, another request that was built on a request's attempt.</summary>
+    public bool HasSuccessor(in RecordKey key, in RowView row, RequestId id)
+    {
+        bool isInRow = false;
+        for (ReadOnlySpan<byte> rest = row.RequestIds; RowRequestIds.TryRead(ref rest, out RowRequestEntry entry);)
+        {
+            if (isInRow)
+                return true;
+            isInRow = entry.Id == id;
+        }
+        Record known = _answers.GetValueOrDefault((Promises.DbKeyHashOf(key), id));
+        return !isInRow && known.Position < known.Row?.LastPosition;
     }
 
     /// <summary>Whether the attempt that <see cref="TryFind"/> reports left a replica that was not in sync.</summary>

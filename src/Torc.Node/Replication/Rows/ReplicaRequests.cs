@@ -626,7 +626,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         bool isUnknown = !since.IsNone && MayHaveStoredWhileCatchingUp(key, row, promise.RequestId);
         ReadReply.WriteAlreadyApplied(
             shard.Outbox.WhenDurable(to), key.Partition, promise.Read.Operation, isUnknown ? [] : answer, absent,
-            includingRow: isInRow ? row.MaxVersion : Version.None);
+            includingRow: isInRow ? row.MaxVersion : Version.None,
+            hasSuccessor: !since.IsNone && shard.ReplacedRequests.HasSuccessor(key, row, promise.RequestId));
     }
 
     /// <summary>

@@ -1,4 +1,8 @@
 using System.Text;
+using Torc.Base;
+using Torc.Core.Rows;
+using Torc.Node;
+using Torc.Storage;
 using Torc.Tests.Node.Replication.Transactions.Commits;
 using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
 
@@ -199,6 +203,27 @@ public sealed class OutcomeCheckTests
             reply.ShouldBe(isSet ? "+OK" : ":3");
             CallAndWait(stage, C, $"GETRANGE {key} 0 2").ShouldBe(isSet ? "$3 xxx" : "$3 20y");
         }
+    }
+
+    [Fact]
+    public void A_replica_knows_which_replaced_attempts_had_successors()
+    {
+        LoopNode node = new LoopCluster(1, shards: 1)[0];
+        node.Call("SET", "k", "v").ShouldBe("+OK");
+        node.ShardTurn(0, shard =>
+        {
+            RequestId first = new(1, shard.Clock.Latest - 2), second = new(1, shard.Clock.Latest - 1);
+            using var ids = new ByteWriter();
+            RowRequestIds.Write(ids, new RowRequestEntry(first, shard.Now.WallMs, ":1\r\n"u8));
+            RowRequestIds.Write(ids, new RowRequestEntry(second, shard.Now.WallMs, ":2\r\n"u8));
+            var key = new RecordKey(0, (ushort)node.PartitionOf("k"), "k"u8);
+            shard.Rows.Read(key, null, new Outbox(), out RowView row, out _);
+
+            shard.ReplacedRequests.OnOverwritten(key, ids.Written, row, isCatchingUp: false);
+
+            shard.ReplacedRequests.HasSuccessor(key, row, first).ShouldBeTrue();
+            shard.ReplacedRequests.HasSuccessor(key, row, second).ShouldBeFalse();
+        });
     }
 
     private static IEnumerable<(StagedCluster Stage, string Key)> StagesWithNonReplica()
