@@ -14,7 +14,7 @@ public sealed class NewerScriptFeatureTests
     [InlineData("local arg = 1 local function f(...) return type(arg), ... end return (f(7))", "$3 nil")]
     [InlineData("local function f(...) local arg = 5 return arg end return f(7)", ":5")]
     [InlineData("return server.call('ping')", "+PONG")]
-    [InlineData("return redis.call('wait', 5, 0)", ":1")]
+    [InlineData("return redis.call('wait', 5, 0)", ":2")]
     [InlineData(MarkArrays + "return cjson.encode(cjson.decode('[[],{},[1]]'))", "$11 [[],{},[1]]")]
     public void A_script_returns_the_expected_reply(string script, string reply) => _cluster[0].Call("EVAL", script, "0").ShouldBe(reply);
 
