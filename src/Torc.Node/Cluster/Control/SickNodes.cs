@@ -21,7 +21,7 @@ internal sealed class SickNodes(TorcNode node)
     private const long HungForMicros = 1_000_000;
 
     /// <summary>Only syncs measure a disk, so one that has had none for this long gets another chance.</summary>
-    private const long SyncTimeValidForMicros = 30_000_000;
+    private const long SyncTimeValidForMicros = 60_000_000;
 
     /// <summary>A node that sends more may have filled its links itself, so it does not become distant.</summary>
     private const long BusyBytesPerMs = 8_000;

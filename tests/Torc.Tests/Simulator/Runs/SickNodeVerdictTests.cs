@@ -125,7 +125,7 @@ public sealed class SickNodeVerdictTests
         Array.ForEach(clients, static client => client.Stop());
         cluster.Run(Second);
         cluster.Machines.All[0].ExtraDiskMicros = 0;
-        cluster.Run(40 * Second);
+        cluster.Run(70 * Second);
         SicknessWithin(cluster, Second).ShouldBe(Sickness.None);
     }
 
