@@ -52,6 +52,12 @@ public static class RowMerge
             max = rightWins ? right.MaxVersion : left.MaxVersion;
             return rightWins ? MergeOutcome.TookRight : MergeOutcome.KeptLeft;
         }
+        bool isLeftDeleted = DeletesWithExpiry(left, right);
+        if (isLeftDeleted || DeletesWithExpiry(right, left))
+        {
+            max = isLeftDeleted ? left.MaxVersion : right.MaxVersion;
+            return isLeftDeleted ? MergeOutcome.KeptLeft : MergeOutcome.TookRight;
+        }
 
         RowHead head = MergeHeads(left.Head, right.Head, max);
         // A delete must not hide a later sibling (one of several concurrent values that a key keeps). Replace the
@@ -77,6 +83,15 @@ public static class RowMerge
     /// </summary>
     private static bool Replaces(in RowView other, in RowView chunked) =>
         other.BaseVersion == chunked.MaxVersion && (other.IsDeleted || (other.MaxVersion > chunked.MaxVersion && other.HasValue));
+
+    /// <summary>
+    /// Whether a delete in an active-active database replaces a value together with its later TTL. A combined row could
+    /// not keep the delete's <see cref="Lineage"/>, so conflicts would go unreported. If a third write lies between the
+    /// delete and the TTL, replicas may differ in that TTL until they exchange their rows.
+    /// </summary>
+    private static bool DeletesWithExpiry(in RowView delete, in RowView other) =>
+        delete is { IsDeleted: true, IsSingleVersion: true } && other is { HasValue: true, HasOnlyNewerExpiry: true }
+        && delete.BaseVersion > other.BaseVersion && Lineage.IsIn(delete) && Lineage.IsIn(other);
 
     /// <summary>
     /// Whether a write (the delta, a partial row) took effect in <paramref name="merged"/>, which must contain every

@@ -189,6 +189,26 @@ public sealed class ActiveActiveTests
     }
 
     [Theory]
+    [InlineData(East)]
+    [InlineData(West)]
+    public void A_write_that_a_delete_replaces_is_reported_although_its_TTL_is_newer(int firstReceiver)
+    {
+        WriteLocally(East, "SET k east");
+        Cut();
+        WriteLocally(West, "APPEND k -west");
+        WriteLocally(East, "DEL k");
+        WriteLocally(West, "EXPIRE k 100");
+
+        ForEachLink((from, to) => IsAcross(from, to) && to % 2 != firstReceiver, Loop.DropFrames);
+        ForEachLink((from, to) => IsAcross(from, to) && to % 2 == firstReceiver, Loop.Heal);
+        Loop.Elapse(20);
+        Heal(waitMs: 20_000);
+
+        Ask(West, "EXISTS k").ShouldBe(":0");
+        Conflicts().ShouldHaveSingleItem().ShouldMatch("^k .* 1$");
+    }
+
+    [Theory]
     [InlineData(1)]
     [InlineData(100_000)]
     public void The_first_TTL_of_a_hash_does_not_restore_it_and_hides_no_conflict(int bytes)
