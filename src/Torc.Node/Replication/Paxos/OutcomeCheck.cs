@@ -87,6 +87,27 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         }
     }
 
+    /// <summary>
+    /// Whether the replicas that have not answered are all in other data centers, and are down, or silent with half of
+    /// the operation's time used up.
+    /// </summary>
+    public bool LacksOnlyLostSites
+    {
+        get
+        {
+            (ClusterMap map, ShardForPaxos shard) = (operation.Map, operation.Shard);
+            bool isLate = operation.DeadlineMicros < shard.Deadline(shard.Options.OperationTimeoutMs / 2);
+            foreach (int replica in Undecided)
+            {
+                ushort node = operation.Replicas[replica];
+                if (map.DataCenterOf(node) == map.DataCenterOf(shard.View.Self)
+                    || (shard.View.IsUp(node) && !(isLate && shard.View.IsSilent(node))))
+                    return false;
+            }
+            return true;
+        }
+    }
+
     private Attempt Committed
     {
         get

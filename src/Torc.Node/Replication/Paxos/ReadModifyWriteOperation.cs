@@ -367,6 +367,10 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     private void OnOutcomeChecked(CheckedOutcome outcome)
     {
+        // No command may fail when another data center is lost, so a plain write then risks taking effect twice.
+        if (outcome is CheckedOutcome.Waiting or CheckedOutcome.Unknown && !PlainVersion.IsNone
+            && _outcomeCheck.LacksOnlyLostSites)
+            outcome = CheckedOutcome.NotCommitted;
         if (outcome == CheckedOutcome.Waiting)
             return;
         Phase = UpdatePhase.Local;
