@@ -356,7 +356,7 @@ internal sealed class LocalRows(
     {
         // Each coordinator's total in a CRDT counter merges in any order, so promises do not apply to totals.
         bool isFree = promises.IsEmpty || delta.HasCounterTotals
-            || (delta.MaxVersion <= current.MaxVersion
+            || (delta.MaxVersion <= (delta.IsDeleted ? LastingVersionOf(current) : current.MaxVersion)
             && !(IsEviction(delta, current) && promises.ProtectsValueOf(key)));
         Version promised = isFree ? Version.None : promises.Of(key);
         refused = new ApplyResult(ApplyOutcome.RejectedByPromise, false, promised, false, null);
@@ -366,6 +366,13 @@ internal sealed class LocalRows(
         outbox.RequireDurable(promises.EndOffset);
         return true;
     }
+
+    /// <summary>
+    /// Returns the version below which the row rejects writes by itself, so that it needs no promise. In an
+    /// active-active database, a newer TTL does not keep an older delete from replacing the row.
+    /// </summary>
+    private static Version LastingVersionOf(in RowView row) =>
+        row.HasOnlyNewerExpiry && Lineage.IsIn(row) ? row.BaseVersion : row.MaxVersion;
 
     private static bool IsEviction(in RowView delta, in RowView current) =>
         delta.MaxVersion == current.MaxVersion && IsTombstone(delta) && !IsTombstone(current);
@@ -717,7 +724,7 @@ internal sealed class LocalRows(
             // Release the old row's chunks, unless this write edited that same row in place.
             if (row.Large is not LargeEdit edit || edit.Row != current.Large)
                 chunks.OnReplaced(key, current.Large, row.Large);
-            promises.OnWritten(key, row.MaxVersion);
+            promises.OnWritten(key, LastingVersionOf(row));
             awaited.OnStored(key, row.Kind);
             NotifyWatchers(key, row.MaxVersion);
             _damaged.OnStored(key);

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Torc.Base;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node;
 using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Rows;
@@ -206,6 +207,35 @@ public sealed class ActiveActiveTests
 
         Ask(West, "EXISTS k").ShouldBe(":0");
         Conflicts().ShouldHaveSingleItem().ShouldMatch("^k .* 1$");
+    }
+
+    /// <summary>A promise lies between the delete and a TTL that arrives first from the other data center.</summary>
+    [Fact]
+    public void A_newer_TTL_does_not_let_a_delete_pass_a_promise()
+    {
+        WriteLocally(West, "SET k v");
+        Loop.Elapse(100);
+        ushort[] west = [.. Loop[0].ReplicasOf("k").Where(static node => node % 2 == West)];
+        LoopNode coordinator = Loop[west[0]], replica = Loop[west[2]];
+        var key = (Partition: (ushort)replica.PartitionOf("k"), Shard: replica.ShardOf("k"));
+        ForEachLink((from, to) => from % 2 == West && (to == replica.Index || to % 2 == East), Loop.Cut);
+        WriteLocally(coordinator.Index, "DEL k");
+        Loop.WallMs += 10;
+        replica.ShardTurn(key.Shard, shard => shard.Promises.Give(
+            new RecordKey(0, key.Partition, "k"u8), shard.Clock.Stamp(shard.Now, default), null, new Outbox(), out _));
+        Loop.WallMs += 10;
+        WriteLocally(East, "EXPIRE k 100");
+
+        replica.ShardTurn(key.Shard, shard =>
+        {
+            var record = new RecordKey(0, key.Partition, "k"u8);
+            Loop[East].Node.Shards[key.Shard].Rows.Read(record, null, new Outbox(), out RowView extended, out _);
+            extended.HasOnlyNewerExpiry.ShouldBeTrue();
+            shard.Apply(record, extended, null).Outcome.ShouldBe(ApplyOutcome.Applied);
+            coordinator.Node.Shards[key.Shard].Rows.Read(record, null, new Outbox(), out RowView delete, out _);
+            delete.IsDeleted.ShouldBeTrue();
+            shard.Apply(record, delete, null).Outcome.ShouldBe(ApplyOutcome.RejectedByPromise);
+        });
     }
 
     [Theory]
