@@ -33,6 +33,9 @@ public readonly record struct RequestId(ushort Node, ulong Number)
     /// <summary>Whether the number is the timestamp at which the request started.</summary>
     public bool HasTime => Node < PlainWriteNode;
 
+    /// <summary>False for the two reserved node IDs under which a row keeps its rewrite mark and its lineage.</summary>
+    public bool IsRequest => Node is not (PlainWriteNode - 1 or PlainWriteNode - 2);
+
     public bool IsNone => Number == 0;
 }
 

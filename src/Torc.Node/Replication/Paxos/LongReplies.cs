@@ -37,12 +37,16 @@ internal sealed class LongReplies(ShardCore shard)
     public static byte[] ReferenceTo(ReadOnlySpan<byte> reply) =>
         [.. Prefix, .. Encoding.ASCII.GetBytes($"{StableHash.Hash64(reply):x16}\r\n")];
 
+    public bool CanShare(Request request, int replyBytes) =>
+        request is { Session: null, Owner: null, RequestId.HasTime: true } && replyBytes <= ReplyBytesMax
+        && shard.View.Map is { Level: >= ClusterLevel.LongReplies };
+
     /// <summary>Call this before the write is sent. Returns the reference to record, or nothing.</summary>
     public ReadOnlySpan<byte> Share(Request request, ReadOnlySpan<byte> reply)
     {
-        if (request is not { Session: null, Owner: null, RequestId.HasTime: true } || reply.Length > ReplyBytesMax
-            || shard.View.Map is not { Level: >= ClusterLevel.LongReplies } map)
+        if (!CanShare(request, reply.Length))
             return default;
+        ClusterMap map = shard.View.Map!;
         foreach (ushort node in map.MembersOf(request.Partition))
         {
             bool mayRunRetry = !request.HasLocalLevel || map.DataCenterOf(node) == map.DataCenterOf(shard.View.Self);

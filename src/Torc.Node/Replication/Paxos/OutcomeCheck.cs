@@ -88,8 +88,8 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     }
 
     /// <summary>
-    /// Whether the replicas that have not answered are all in other data centers, and are down, or silent with half of
-    /// the operation's time used up.
+    /// Whether a quorum has answered, and the other replicas are all in other data centers, and are down, or silent
+    /// with half of the operation's time used up.
     /// </summary>
     public bool LacksOnlyLostSites
     {
@@ -104,7 +104,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
                     || (shard.View.IsUp(node) && !(isLate && shard.View.IsSilent(node))))
                     return false;
             }
-            return true;
+            return _rule.IsMetBy(_applied.Or(_notApplied));
         }
     }
 

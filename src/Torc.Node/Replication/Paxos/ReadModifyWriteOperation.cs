@@ -526,7 +526,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     }
 
     /// <summary>Whether the reply is too long for the row, and is not shared (<see cref="LongReplies"/>).</summary>
-    internal bool HasUnsharedReply => Reply.Length > RecordedReplyBytesMax && Request.Session is not null;
+    internal bool HasUnsharedReply =>
+        Reply.Length > RecordedReplyBytesMax && !Shard.LongReplies.CanShare(Request, Reply.Length);
 
     /// <summary>Keeps the previous attempt's reply if the row lacks it, because it may be committed.</summary>
     private void KeepLongReply()

@@ -33,6 +33,8 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
     private readonly record struct Record(byte[] Answer, long UntilMicros, ReplacedRow? Row, int Position)
     {
         public bool IsRetracted => Position >= Row?.RetractedFrom;
+
+        public bool HasSuccessor => Position < Row?.LastPosition;
     }
 
     /// <summary>The state that the entries of one overwritten row share.</summary>
@@ -85,7 +87,8 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
             if (!WasReplaced(entry, newer, followsPlainWrite))
                 continue;
             row ??= new ReplacedRow(isCatchingUp);
-            row.LastPosition = position;
+            if (entry.Id.IsRequest)
+                row.LastPosition = position;
             Add(key, entry, row, position);
         }
     }
@@ -149,12 +152,11 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
         bool isInRow = false;
         for (ReadOnlySpan<byte> rest = row.RequestIds; RowRequestIds.TryRead(ref rest, out RowRequestEntry entry);)
         {
-            if (isInRow)
+            if (isInRow && entry.Id.IsRequest)
                 return true;
-            isInRow = entry.Id == id;
+            isInRow |= entry.Id == id;
         }
-        Record known = _answers.GetValueOrDefault((Promises.DbKeyHashOf(key), id));
-        return !isInRow && known.Position < known.Row?.LastPosition;
+        return !isInRow && _answers.GetValueOrDefault((Promises.DbKeyHashOf(key), id)).HasSuccessor;
     }
 
     /// <summary>Whether the attempt that <see cref="TryFind"/> reports left a replica that was not in sync.</summary>
@@ -254,7 +256,12 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
         ulong keyHash = Promises.DbKeyHashOf(key);
         if (_answers.TryGetValue((keyHash, entry.Id), out Record known) && !known.IsRetracted
             && entry.Reply.SequenceEqual(known.Answer))
+        {
+            // The attempt may have successors in this row, which a retraction has to reach.
+            if (!known.HasSuccessor && row?.WasCatchingUp == (known.Row?.WasCatchingUp ?? false))
+                _answers[(keyHash, entry.Id)] = known with { Row = row, Position = position };
             return;
+        }
         bool isByClient = entry.Id.Node == RequestId.ClientSuppliedNode;
         long untilMicros = _nowMicros + (isByClient ? clientIdLifeMicros : lifeMicros);
         _answers[(keyHash, entry.Id)] = new Record(entry.Reply.ToArray(), untilMicros, row, position);

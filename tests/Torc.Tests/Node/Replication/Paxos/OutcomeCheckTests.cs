@@ -216,9 +216,11 @@ public sealed class OutcomeCheckTests
             using var ids = new ByteWriter();
             RowRequestIds.Write(ids, new RowRequestEntry(first, shard.Now.WallMs, ":1\r\n"u8));
             RowRequestIds.Write(ids, new RowRequestEntry(second, shard.Now.WallMs, ":2\r\n"u8));
+            new Lineage().WriteTo(ids);
             var key = new RecordKey(0, (ushort)node.PartitionOf("k"), "k"u8);
             shard.Rows.Read(key, null, new Outbox(), out RowView row, out _);
 
+            shard.ReplacedRequests.Add(key, ids.Written);
             shard.ReplacedRequests.OnOverwritten(key, ids.Written, row, isCatchingUp: false);
 
             shard.ReplacedRequests.HasSuccessor(key, row, first).ShouldBeTrue();

@@ -51,8 +51,8 @@ public sealed class PlainWriteRaceTests
     [InlineData(false, "SET key 1", "INCR key", "GET key")]
     public void A_stream_of_SETs_starves_no_other_client(bool usesOneRound, params string[] commands)
     {
-        NodeOptions options = (usesOneRound ? new NodeOptions() : LoopCluster.TwoRounds)
-            with { HotKeys = new HotKeyOptions { Coalesces = false } };
+        NodeOptions options = usesOneRound ? new NodeOptions() : LoopCluster.TwoRounds;
+        options = options with { HotKeys = new HotKeyOptions { Coalesces = false } };
         var cluster = new LoopCluster(3, shards: 1, options: options, order: PipelineOrder.Key);
         cluster[0].ClockErrorMs = 5;
         for (int ms = 0; ms < 2 * options.OperationTimeoutMs; ms++)
@@ -104,8 +104,8 @@ public sealed class PlainWriteRaceTests
         for (ulong seed = 0; seed < Seeds; seed++)
         {
             // A frozen node must stay in the state in which it does not count as down.
-            NodeOptions options = (seed % 3 == 2 ? LoopCluster.TwoRounds : new NodeOptions())
-                with { PeerSilenceMs = 3_600_000, ClockSkewMsMax = 500 };
+            NodeOptions options = seed % 3 == 2 ? LoopCluster.TwoRounds : new NodeOptions();
+            options = options with { PeerSilenceMs = 3_600_000, ClockSkewMsMax = 500 };
             var cluster = new LoopCluster(nodes, options: options, replicas: replicas, order: order);
             var random = new SeededRandom(seed);
             int clients = outage == Outage.None ? nodes : nodes - 1;
