@@ -96,7 +96,10 @@ internal sealed class KeyValidation(ShardForCommits shard)
         // An older row is normally valid, because this replica may just be lagging. A sole replica never lags, and may
         // delete or evict a row without leaving a tombstone, so its digest must match.
         bool mayLag = shard.View.Map!.MembersOf(key.Partition).Length > 1;
-        bool isValid = (mayLag && version < key.ValidBelow) || row.Digest == key.Digest;
+        // A read that found no value must not rely on a replica that has one, even below the watermark. An eviction
+        // keeps the value's version, so it may have reached only the replica that was read.
+        bool contradictsRead = !key.IsWrite && !key.IsPromised && row.IsLive(shard.Now.WallMs);
+        bool isValid = (mayLag && version < key.ValidBelow && !contradictsRead) || row.Digest == key.Digest;
         if (isValid && mayLag && !shard.PeerContacts.TryVouch(prepare.Batch, key, row))
             return KeyVote.Conflict;
         if (isValid && (!key.Entry.IsPatch || key.Entry.IsPatchFor(row)))
