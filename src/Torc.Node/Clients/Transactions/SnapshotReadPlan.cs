@@ -3,7 +3,7 @@
 //
 //   1. A read-only transaction without holds, as for MGET. That takes one round trip, but needs the rows on one shard.
 //   2. The command's own requests, checked afterward (CheckedRead). They leave large values where they are and block no
-//      writer, but fail if a key changes meanwhile.
+//      writer, but fail if a key changes during the read.
 //   3. A transaction that holds the keys, which succeeds however busy they are.
 //   4. The command's own requests without a check, if the keys also exceed the limits of a transaction.
 

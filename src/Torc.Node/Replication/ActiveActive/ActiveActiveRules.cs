@@ -38,7 +38,7 @@ internal static class ActiveActiveRules
 
     /// <summary>
     /// Whether a request changes a TTL at a local level, and so must not write the key's value under a new version.
-    /// That would undo a delete or an overwrite that another data center has made meanwhile.
+    /// A new version would undo a concurrent delete or overwrite in another data center.
     /// </summary>
     public static bool MustMergeExpiry(ClusterMap map, Request request) =>
         request.IsOrderedPerDataCenter && request.Spec.Has(CommandTraits.ChangesOnlyExpiry)

@@ -2,7 +2,7 @@
 // Simply writing it again would be wrong, because the first attempt may have taken effect nevertheless: a read repair
 // may have spread it to a quorum, or an update such as INCR may have been built on it.
 //
-// So the write goes on as an update, with a request ID derived from the first attempt's version, and reads a quorum:
+// So the write is retried as an update, with a request ID derived from the first attempt's version, and reads a quorum:
 //
 //   the row is the first attempt, or lists its ID    The write has taken effect, or will once the row is written back.
 //   only older plain writes lie under the row        The updates since would have found a committed attempt. Apply it.
