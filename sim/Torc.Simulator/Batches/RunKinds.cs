@@ -18,6 +18,8 @@ public static class RunKinds
         new("keys", "--no-paging --minutes 1"),
         new("keys", "--order-writes --no-paging --minutes 0.5"),
         new("keys", "--order-writes --nodes 3 --no-paging --minutes 0.5"),
+        new("keys", "--order-writes --nodes 6 --no-paging --minutes 0.5"),
+        new("keys", "--sick-node"),
         new("keys", "--policies --no-paging --minutes 1.5"),
         new("keys", "--clocks --minutes 1"),
         new("keys", "--upgrade --transactions --no-paging --minutes 0.5"),

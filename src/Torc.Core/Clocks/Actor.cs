@@ -23,6 +23,12 @@ public readonly record struct Actor(ulong Value)
     /// </summary>
     public Actor OfShard(int shard) => new(Value ^ ((ulong)(shard + 1) << (IncarnationBits - 16)));
 
+    /// <summary>
+    /// Returns the actor of a version that this process issues for another node to write. It has that node's ID, and a
+    /// seed that is derived from this actor.
+    /// </summary>
+    public Actor Through(ushort writer) => Of(writer, Incarnation ^ ((ulong)(NodeId + 1) << 16));
+
     public static Actor Of(ushort nodeId, ulong incarnation)
     {
         Check.That(incarnation <= IncarnationMax);

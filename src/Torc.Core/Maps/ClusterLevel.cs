@@ -288,6 +288,9 @@ public static class ClusterLevel
     /// <summary>From this level on a replica can be asked whether it has ever stored a plain write.</summary>
     public const byte RememberedWrites = 10;
 
+    /// <summary>From this level on a forwarded SET carries its version, so that it can be sent again.</summary>
+    public const byte ResentSets = 10;
+
     /// <summary>From this level on replicas keep the replies that are too long to be recorded in a row.</summary>
     public const byte LongReplies = 10;
 

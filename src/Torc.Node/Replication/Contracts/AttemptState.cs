@@ -35,6 +35,9 @@ internal sealed class AttemptState
 
     public ForwardPurpose Purpose { get; set; }
 
+    /// <summary>The version that the client's node chose for a SET (<see cref="Routing.ForwardedSets"/>).</summary>
+    public Version SenderVersion { get; set; }
+
     /// <summary>
     /// This node has sent an attempt whose reply no other node could return, or one that shared a write with such an
     /// attempt and has to stay in order with it.
@@ -118,6 +121,7 @@ internal sealed class AttemptState
         _keptReplies = null;
         MustFinishHere = false;
         Purpose = ForwardPurpose.Ordinary;
+        SenderVersion = Version.None;
         HasTriedOneRound = false;
         MayBeOvertaken = false;
         FirstEpoch = null;

@@ -213,6 +213,8 @@ public sealed class Request
 
     internal ForwardPurpose Purpose => _hasAttempt ? _attempt!.Purpose : ForwardPurpose.Ordinary;
 
+    internal Version SenderVersion => _hasAttempt ? _attempt!.SenderVersion : Version.None;
+
     /// <summary>
     /// Whether the sender began this update with newer replicas of the partition. The update must then wait for that
     /// map, because a retry would not look for an attempt that only the earlier replicas have.

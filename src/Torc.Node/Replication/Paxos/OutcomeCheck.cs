@@ -33,7 +33,8 @@ internal enum CheckedOutcome
 /// </para>
 /// <para>
 /// If the request is itself a plain write, its first attempt has recorded no ID. The replicas then look for its version
-/// too (<see cref="ReplacedWrites"/>).
+/// too (<see cref="ReplacedWrites"/>). Its coordinator stored it before any other replica did, so a hedge need not wait
+/// for that node's answer.
 /// </para>
 /// </remarks>
 internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
@@ -114,12 +115,18 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         {
             foreach (Attempt attempt in _attempts)
             {
-                if (_rule.IsMetBy(attempt.Holders))
+                if (_rule.IsMetBy(attempt.Holders.Or(PresumedHolderOf(attempt))))
                     return attempt;
             }
             return default;
         }
     }
+
+    private ReplicaSet PresumedHolderOf(Attempt attempt) =>
+        operation.PlainWriter is >= 0 and int writer && Undecided.Contains(writer) && !attempt.Holders.IsEmpty
+        && RecordedReply.IsOf(attempt.Recorded, operation.PlainVersion)
+            ? ReplicaSet.Single(writer)
+            : ReplicaSet.Empty;
 
     private PeerContacts Contacts => operation.Shard.PeerContacts;
 
@@ -176,12 +183,13 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     /// Returns a version that the clock of a replica has reached when it stores any attempt. An update can write below
     /// its ID (<see cref="LastWriter"/>), and its ID may come from a clock that is ahead.
     /// </summary>
-    private Version VersionBeforeStart()
+    private Version VersionBeforeStart() => _requestId.HasTime ? BeforeSkew(_requestId.Number) : operation.PlainVersion;
+
+    /// <summary>Returns a version that every clock had reached when another node issued a timestamp.</summary>
+    private Version BeforeSkew(ulong stamp)
     {
         ulong skew = (2 * (ulong)operation.Shard.Options.ClockSkewMsMax) << Version.CounterBits;
-        return _requestId.HasTime && _requestId.Number > skew
-            ? new Version(_requestId.Number - skew, 0)
-            : operation.PlainVersion;
+        return stamp > skew ? new Version(stamp - skew, 0) : Version.None;
     }
 
     /// <summary>
@@ -204,8 +212,8 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         if (replica < 0)
             return Decide();
         // A peer that has lost the end of its log cannot tell by its own clock which writes preceded its restart.
-        bool mayHaveRestarted =
-            !operation.PlainVersion.IsNone && operation.Shard.InDoubt.WasDownSince(from, operation.PlainVersion);
+        bool mayHaveRestarted = !operation.PlainVersion.IsNone && operation.Shard.InDoubt.WasDownSince(
+            from, operation.HasSentPlainWrite ? operation.PlainVersion : BeforeSkew(operation.PlainVersion.Stamp));
         Count(replica, reply.Answer, reply.Status == ReadStatus.Answered && !mayHaveRestarted, reply.Row);
         if (_applied.Contains(replica))
             _absentForPeers = mayHaveRestarted ? ReplicaSet.Empty : _absentForPeers.And(reply.AbsentReplicas);
@@ -328,10 +336,11 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         foreach (int replica in undecided.Except(_unreachable))
         {
             ushort node = operation.Replicas[replica];
-            // A plain write began on this shard, and has already waited for its answers. An update may have begun
+            // A plain write that this shard has sent has already waited for its answers. Another request may have begun
             // before this process did, or on a node whose clock is ahead.
-            bool isComparable =
-                !operation.PlainVersion.IsNone || (operation.Shard.View.IsStalled(node) && Contacts.HasHeardFrom(node));
+            bool isComparable = operation.HasSentPlainWrite || (Contacts.HasHeardFrom(node)
+                && (operation.Shard.View.IsStalled(node)
+                    || (!operation.PlainVersion.IsNone && !operation.Shard.View.IsUp(node))));
             if (!isComparable || replica == operation.LocalIndex
                 || !Contacts.IsSilentSince(node, operation.RecordKey, StampBefore(attempt)))
                 return false;

@@ -136,11 +136,11 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private bool IsKnownUncommitted => _earlier != EarlierOutcome.Unknown;
 
     /// <summary>
-    /// No other node can be running the request: it is a superseded write, or a local client's recent first attempt. A
-    /// forwarded request can be retried elsewhere at any time, because its sender may find the link broken.
+    /// No other node can be running the request: it is a superseded write that cannot be hedged, or a local client's
+    /// recent first attempt. A forwarded update can be retried at any time, because its sender may find the link broken.
     /// </summary>
     private bool IsOnlyCoordinator =>
-        Request.RequestId.Node == RequestId.PlainWriteNode
+        (Request.RequestId.Node == RequestId.PlainWriteNode && Request.SenderVersion.IsNone)
         || (Request is { Session: not null, MayBeApplied: false } && IsTooRecentForRetry);
 
     protected override bool MayBeApplied => WasSent || Request.MayBeApplied;
@@ -148,8 +148,14 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>Whether promise requests set <see cref="ReadMessage.IsRetry"/>.</summary>
     internal bool ReportsRetry => MayBeApplied && !IsRead && Map.Level >= ClusterLevel.RetryEpochs;
 
-    /// <summary>If the request began as a plain write, the version that it was sent with; otherwise none.</summary>
+    /// <summary>If the request began as a plain write, the version that identifies it; otherwise none.</summary>
     internal virtual Version PlainVersion => Version.None;
+
+    /// <summary>Whether this shard has sent that plain write to the replicas.</summary>
+    internal virtual bool HasSentPlainWrite => false;
+
+    /// <summary>For the hedge of a plain write, the index of the only replica that can have sent it, or -1.</summary>
+    internal virtual int PlainWriter => -1;
 
     protected override bool HasStartedHere => Phase == UpdatePhase.Batched;
 
@@ -328,7 +334,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     protected virtual bool MayHaveMissedQuorum(bool hasOtherHolders) => false;
 
     /// <summary>Whether to write the row back before answering for an attempt that the check found committed.</summary>
-    protected virtual bool TryContinueAfterCommit(byte[] recorded, bool isLevelMet) => false;
+    protected virtual bool TryContinueAfterCommit(byte[] recorded, ReplicaSet holders) => false;
+
+    /// <summary>
+    /// Whether to add the request's ID to the row although its plain write has taken effect. The entry keeps that
+    /// write's tag, because a replica reports only its last attempt.
+    /// </summary>
+    protected virtual bool MustRecordFoundAttempt(in RowView row) => false;
 
     /// <summary>Called with the merged row of a quorum that has promised this timestamp.</summary>
     protected virtual void OnReady(in RowView row, Version stamp)
@@ -389,7 +401,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// </summary>
     private void OnCommitted(byte[] recorded)
     {
-        if (TryContinueAfterCommit(recorded, RuleOf(Request.WriteLevel).IsMetBy(_outcomeCheck.CommittedHolders)))
+        if (TryContinueAfterCommit(recorded, _outcomeCheck.CommittedHolders))
         {
             _earlier = EarlierOutcome.None;
             RetryAbove(Version.None);
@@ -692,8 +704,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         }
         // Record even a command that changes nothing, if another attempt could otherwise find something to do.
-        bool mustRecord = changes || (!isApplied && !IsRead
-            && (Request.MayBeApplied || Request.RequestId.Node == RequestId.ClientSuppliedNode));
+        bool mustRecord = changes || (isApplied
+            ? MustRecordFoundAttempt(row)
+            : !IsRead && (Request.MayBeApplied || Request.RequestId.Node == RequestId.ClientSuppliedNode));
         // If the reply to a forwarded command is lost, its retry must not run on top of a later command of its client.
         bool mayBeRetried = !isApplied && !IsRead && Request.Session is null;
         // Counters with per-node totals always differ among replicas, and a rewrite would lose concurrent increments.
@@ -718,7 +731,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (!changes)
             _edit = ChosenVersions.Rewrite(this, Delta, stamp, row, out _expired);
         _row.Clear();
-        AppliedRequests.Write(Shard, Request, row, mustRecord || mayBeRetried ? Reply : null, _requestIds, TagOf(stamp));
+        AppliedRequests.Write(
+            Shard, Request, row, mustRecord || mayBeRetried ? Reply : null, _requestIds,
+            isApplied ? PlainVersion : TagOf(stamp));
         if (!changes || IsRewriteCommand)
             MarkAsRewrite(row, stamp);
         Shard.Conflicts.WriteLineage(Request, row, stamp, changes, _requestIds);
@@ -894,7 +909,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         return applied;
     }
 
-    private void AnswerResultLost() =>
+    protected virtual void AnswerResultLost() =>
         AnswerUnknown("the command was retried or overlapped a FLUSHDB, and its result is no longer known");
 
     /// <summary>Runs the command's handler, and returns whether it changed the row.</summary>

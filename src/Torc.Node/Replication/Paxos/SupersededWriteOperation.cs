@@ -10,40 +10,70 @@
 //
 // Earlier writes of the key from this node that are superseded too share this write's outcome (MergedWrites), so only
 // the last one is ever retried, and they cannot change their order.
+//
+// A forwarded SET has its version from the start (ForwardedSets), so several nodes can run this operation for it: its
+// coordinator, even if it has sent nothing, and those that receive a hedge.
 
 using Torc.Core.Maps;
+using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Paxos;
 
-/// <summary>The first attempt of a plain write. The default value means that none has left its coordinator.</summary>
-/// <param name="Version">Its version.</param>
-/// <param name="Epoch">The partition's epoch when it was sent.</param>
+/// <summary>Whether the first attempt of a plain write has gone to the replicas.</summary>
+internal enum PlainAttemptState
+{
+    Unsent,
+    Sent,
+
+    /// <summary>The request is a hedge, and its first coordinator may have sent the write.</summary>
+    Elsewhere,
+}
+
+/// <summary>The first attempt of a plain write.</summary>
+/// <param name="State">Whether it was sent.</param>
+/// <param name="Version">Its version, or none if it has not got one.</param>
+/// <param name="Epoch">The partition's epoch when it got that version.</param>
 /// <param name="Events">The keyspace notifications to publish if it turns out to be committed.</param>
-internal readonly record struct PlainAttempt(Version Version, ulong Epoch, KeyEventList Events);
+internal readonly record struct PlainAttempt(
+    PlainAttemptState State, Version Version, ulong Epoch, KeyEventList Events);
 
 internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt first, MergedWrites merged)
     : ReadModifyWriteOperation(shard)
 {
     private byte[]? _committed; // the record of the attempt that the outcome check has found committed
+    private bool _isPresumed; // that result counts the first coordinator, which has not answered
 
     /// <summary>The earlier writes that share this write's outcome.</summary>
     public MergedWrites Merged => merged;
 
     internal override Version PlainVersion => first.Version;
 
+    internal override bool HasSentPlainWrite => first.State == PlainAttemptState.Sent;
+
+    internal override int PlainWriter =>
+        first.State == PlainAttemptState.Elsewhere && first.Epoch == Map.EpochOf(Request.Partition)
+            ? Replicas.IndexOf(first.Version.Actor.NodeId)
+            : -1;
+
     protected override WriteRoute Route => WriteRoute.Superseded; // for statistics
 
     /// <summary>Older releases do not remember the plain writes that they have replaced.</summary>
     private bool CanFindFirstAttempt => Map.Level >= ClusterLevel.RememberedWrites;
 
+    /// <summary>Every hedge writes above this version.</summary>
+    private Version HedgeMinVersion => HedgedWrites.MinVersionAfter(first.Version.Stamp);
+
     protected override void Reset()
     {
         base.Reset();
         Events = first.Events;
+        if (first.State == PlainAttemptState.Elsewhere)
+            VersionLowerBound = HedgeMinVersion;
     }
 
     protected override void OnEnded() => merged.OnLaterWriteEnded(IsAcknowledged);
@@ -57,6 +87,33 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
             base.OnCannotCoordinate();
     }
 
+    /// <summary>If nothing was written here, the client's node knows whether it has sent a hedge, and can resend.</summary>
+    protected override void AnswerResultLost()
+    {
+        if (MayBeApplied || Request.SenderVersion.IsNone)
+            base.AnswerResultLost();
+        else
+            Refuse(ForwardedSets.RefusedError);
+    }
+
+    /// <summary>
+    /// A presumed commit is safe only if the quorum has the write, or a plain write that replaced it. Otherwise the
+    /// first coordinator has crashed before its sync, and an update may have missed the write.
+    /// </summary>
+    protected override void OnReady(in RowView row, Version stamp)
+    {
+        bool isReplaced = row.HasRequestIds
+            ? RowRequestIds.MayHaveDropped(row, first.Version.Stamp + 1)
+            : row.BaseVersion > first.Version;
+        if (_isPresumed && !isReplaced && !IsRecordedIn(row))
+            AnswerResultLost();
+        else
+            base.OnReady(row, stamp);
+    }
+
+    /// <summary>The first coordinator may not reach the replica that had the write, and would then apply it again.</summary>
+    protected override bool MustRecordFoundAttempt(in RowView row) => _isPresumed && !IsRecordedIn(row);
+
     protected override bool TryFindAttempt(scoped in RowView row, out ReadOnlySpan<byte> recorded)
     {
         recorded = _committed ?? (IsFirstAttempt(row) ? AppliedRequests.RecordOfPlainWrite(first.Version) : null);
@@ -64,7 +121,7 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
     }
 
     protected override bool MayHaveLostAttempt(in RowView row) =>
-        !first.Version.IsNone && CanFindFirstAttempt && !TryFindAttempt(row, out _)
+        !first.Version.IsNone && CanFindFirstAttempt && !TryFindAttempt(row, out _) && !ExcludesHedge(row)
         && (row.MaxVersion < first.Version || RowRequestIds.MayHaveDropped(row, first.Version.Stamp)
             || Shard.FlushWatermarks.Of(Request.Keyspace, Request.Partition).Version > first.Version);
 
@@ -76,11 +133,18 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
         < (hasOtherHolders ? Map.EpochOf(Request.Partition) : Shard.OldestOverlappingEpochOf(Request.Partition));
 
     /// <summary>A level above QUORUM also needs the other replicas to have the write, or a later one.</summary>
-    protected override bool TryContinueAfterCommit(byte[] recorded, bool isLevelMet)
+    protected override bool TryContinueAfterCommit(byte[] recorded, ReplicaSet holders)
     {
         _committed = recorded;
-        return !isLevelMet;
+        _isPresumed = !RuleOf(ConsistencyLevel.Quorum).IsMetBy(holders) && first.State == PlainAttemptState.Elsewhere;
+        return !RuleOf(Request.WriteLevel).IsMetBy(holders);
     }
+
+    /// <summary>Whether nothing was written here, and the row is too old to have replaced a hedge's write.</summary>
+    private bool ExcludesHedge(in RowView row) => !MayBeApplied && row.MaxVersion < HedgeMinVersion
+        && Shard.GcWatermarks.InEffect(Request.Partition) < HedgeMinVersion.Stamp;
+
+    private bool IsRecordedIn(in RowView row) => IsFirstAttempt(row) || base.TryFindAttempt(row, out _);
 
     private bool IsFirstAttempt(in RowView row) => !first.Version.IsNone && row.BaseVersion == first.Version;
 }

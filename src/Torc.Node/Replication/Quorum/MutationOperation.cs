@@ -270,7 +270,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         if ((_dependedOnOldValue && TryEndWithoutRerun(row)) || TryLeaveForFeed())
             return;
         SaveEarlierReply();
-        Version stamp = Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, row.MaxVersion));
+        Version stamp = NewVersion(row);
         _delta.Clear();
         _reply.Clear();
         WriteMode mode = isLocal && Replicas.Length == 1 ? WriteMode.OnlyReplica : WriteMode.Delta;
@@ -333,6 +333,10 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         _changedOnlyExpiry = delta.BaseVersion != delta.MaxVersion && delta.ExpiryVersion == delta.MaxVersion;
         Send(result.Version, _delta, applied, last: default);
     }
+
+    /// <summary>Chooses the version of a write on top of the row.</summary>
+    protected virtual Version NewVersion(in RowView row) =>
+        Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, row.MaxVersion));
 
     /// <summary>Called with the handler's first result. Returns true if the operation has ended instead.</summary>
     protected virtual bool TryEndBeforeWrite(in WriteResult result) => false;

@@ -20,6 +20,9 @@ namespace Torc.Node.Replication.Quorum;
 /// joins the last of them instead (<see cref="MergedWrites"/>): it counts as applied just before that write, and shares
 /// its outcome. The same applies if a later write is being retried, or has already ended because other replicas
 /// answered it first.
+/// <para>
+/// A forwarded SET usually brings its version (<see cref="ForwardedSets"/>), and runs as an update if that is too old.
+/// </para>
 /// </remarks>
 internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(shard)
 {
@@ -62,7 +65,10 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
         && DbKeyHash == other.DbKeyHash && (Stamp > other.Stamp || !WasSent) && IsPlainWrite
         && Request.Keyspace == other.Request.Keyspace
         && Request.WriteLevel == other.Request.WriteLevel && Request.Key.SequenceEqual(other.Request.Key)
-        && !(other.Request.NeedsStrictQuorum && HintsCountTowardQuorum && WasSent && WritePhase.HasHints);
+        && !(other.Request.NeedsStrictQuorum && HintsCountTowardQuorum && WasSent && WritePhase.HasHints)
+        // A hedge may have applied this write before a write of another node began.
+        && (Request.SenderVersion.IsNone
+            || (other.Request.Session is null && other.Request.OriginNode == Request.OriginNode));
 
     public override bool BlocksReaders => base.BlocksReaders && !_isPaused;
 
@@ -156,14 +162,28 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
             ContinueAsUpdate();
     }
 
+    private PlainAttempt FirstAttempt
+    {
+        get
+        {
+            if (Request.SenderVersion.IsNone)
+                return WasSent ? new PlainAttempt(PlainAttemptState.Sent, Stamp, _firstEpoch, Events) : default;
+            PlainAttemptState state = WasSent ? PlainAttemptState.Sent
+                : Request.MayBeApplied ? PlainAttemptState.Elsewhere
+                : PlainAttemptState.Unsent;
+            return new PlainAttempt(state, Request.SenderVersion, Request.Attempt.FirstEpoch ?? 0, Events);
+        }
+    }
+
     private void ContinueAsUpdate()
     {
         Request request = Request;
-        PlainAttempt first = WasSent ? new PlainAttempt(Stamp, _firstEpoch, Events) : default;
+        PlainAttempt first = FirstAttempt;
+        if (!first.Version.IsNone)
+            request.RequestId = RequestId.OfWrite(first.Version);
         if (WasSent)
         {
             request.Attempt.KeepReply(Stamp, Reply.Written);
-            request.RequestId = RequestId.OfWrite(Stamp);
             request.MayBeApplied = true;
         }
         var update = new SupersededWriteOperation(Shard.ForPaxos, first, Merged);
@@ -238,6 +258,12 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
                 // clock was advanced past every version in the log.
                 RunLocalUpdate(RowView.Absent, record.Location);
                 break;
+            case var _ when !Request.SenderVersion.IsNone && !CanUseSenderVersion(row):
+                if (MayCoordinate)
+                    ContinueAsUpdate();
+                else
+                    OnCannotCoordinate();
+                break;
             default:
                 if (WasSent && IsReplacedBy(row))
                     AnswerUnknown("a concurrent write superseded this write, and a later one replaced both");
@@ -245,6 +271,27 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
                     RunLocalUpdate(row, record.Location);
                 break;
         }
+    }
+
+    protected override Version NewVersion(in RowView row)
+    {
+        if (Request.SenderVersion.IsNone)
+            return base.NewVersion(row);
+        Shard.Clock.Observe(Request.SenderVersion);
+        return Request.SenderVersion;
+    }
+
+    /// <summary>
+    /// Whether this is the first attempt, and its version is as good as a new one: tombstone collection has not closed
+    /// it, and no search index with SKIPINITIALSCAN would ignore it.
+    /// </summary>
+    private bool CanUseSenderVersion(in RowView row)
+    {
+        Version version = Request.SenderVersion;
+        return !WasSent && !Request.MayBeApplied && version.Actor.NodeId == Shard.View.Self && MayCoordinate
+            && version > Version.Max(VersionLowerBound, row.MaxVersion) && !Request.NeedsNewerMapThan(Map)
+            && version.Stamp > Shard.GcWatermarks.Of(Request.Partition).ClosedUpTo
+            && !Shard.Rows.Observers.Ignores(RecordKey, version.WallMs);
     }
 
     /// <summary>

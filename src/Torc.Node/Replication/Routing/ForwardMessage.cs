@@ -14,20 +14,21 @@ namespace Torc.Node.Replication.Routing;
 /// <remarks>
 /// <code>
 /// operation u64 | keyspace u8 | protocol u8 | kind u8 | key index u8 | read level u8 | write level u8 |
-/// argument count u32 | argument blobs | [writer u64]
+/// argument count u32 | argument blobs | [version] | [writer u64]
 /// </code>
 /// From <see cref="ClusterLevel.Dialects"/> on, the highest bit of the protocol selects <see cref="Dialect.Valkey"/>.
 /// From <see cref="ClusterLevel.DirectReads"/> on, the next bit marks a <see cref="DirectRead"/>, for which the sender
 /// itself confirms the reply with the rest of the quorum. From <see cref="ClusterLevel.StrictWrites"/> on, the third
 /// bit is <see cref="Request.NeedsStrictQuorum"/>. From <see cref="ClusterLevel.ChangeAuthors"/> on, the body ends
-/// with one of the <see cref="Writers"/> if the client uses NOLOOP. A cluster level is a feature version that all nodes
-/// support.
+/// with one of the <see cref="Writers"/> if the client uses NOLOOP. From <see cref="ClusterLevel.ResentSets"/> on, the
+/// fourth bit says that the version of a SET is included (<see cref="ForwardedSets"/>). A cluster level is a feature
+/// version that all nodes support.
 /// </remarks>
 public static class ForwardMessage
 {
     public const int ArgumentsMax = 1024 * 1024;
 
-    private const byte ValkeyFlag = 0x80, DirectReadFlag = 0x40, StrictQuorumFlag = 0x20;
+    private const byte ValkeyFlag = 0x80, DirectReadFlag = 0x40, StrictQuorumFlag = 0x20, VersionFlag = 0x10;
 
     public static void Write(PeerBuffer to, ulong operation, Request request, bool isDirectRead = false)
     {
@@ -41,7 +42,7 @@ public static class ForwardMessage
         body.WriteUInt64(operation);
         body.WriteByte(request.Keyspace);
         int flags = (SendsValkeyFlag(request) ? ValkeyFlag : 0) | (isDirectRead ? DirectReadFlag : 0)
-            | (request.NeedsStrictQuorum ? StrictQuorumFlag : 0);
+            | (request.NeedsStrictQuorum ? StrictQuorumFlag : 0) | (request.SenderVersion.IsNone ? 0 : VersionFlag);
         body.WriteByte((byte)((byte)request.Protocol | flags));
         body.WriteByte((byte)request.Kind);
         body.WriteByte((byte)request.KeyIndex);
@@ -50,6 +51,8 @@ public static class ForwardMessage
         body.WriteUInt32((uint)request.Arguments.Count);
         for (int i = 0; i < request.Arguments.Count; i++)
             body.WriteBlob(request.Arguments[i]);
+        if (!request.SenderVersion.IsNone)
+            body.WriteVersion(request.SenderVersion);
         if (request.WriterToForward is not 0 and long writer)
             body.WriteInt64(writer);
     }
@@ -80,7 +83,7 @@ public static class ForwardMessage
         into.OriginOperation = reader.ReadUInt64();
         into.Keyspace = reader.ReadByte();
         byte protocol = reader.ReadByte();
-        into.Protocol = (RespProtocol)(protocol & ~(ValkeyFlag | DirectReadFlag | StrictQuorumFlag));
+        into.Protocol = (RespProtocol)(protocol & ~(ValkeyFlag | DirectReadFlag | StrictQuorumFlag | VersionFlag));
         into.NeedsStrictQuorum = (protocol & StrictQuorumFlag) != 0;
         into.DirectReadEpoch = (protocol & DirectReadFlag) != 0 ? message.Epoch : 0;
         into.IsForwardedAsValkey = (protocol & ValkeyFlag) != 0;
@@ -93,6 +96,8 @@ public static class ForwardMessage
             return false;
         for (uint i = 0; i < count && !reader.Failed; i++)
             into.Arguments.Add(reader.ReadBlob());
+        if ((protocol & VersionFlag) != 0)
+            into.Attempt.SenderVersion = reader.ReadVersion();
         if (reader.Remaining == sizeof(long))
             into.ForwardedWriter = reader.ReadInt64();
         if (!reader.IsFullyRead || keyIndex >= into.Arguments.Count || table.Find(into.Arguments[0]) is not { } spec)

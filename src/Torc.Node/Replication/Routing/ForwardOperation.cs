@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
@@ -32,9 +33,10 @@ internal readonly record struct ForwardSequence(Session? Session, ushort Origin,
 /// </summary>
 /// <remarks>
 /// A refused request was not applied, so it is offered to another replica (<see cref="RefusedForwards"/>). If the
-/// coordinator fails instead, the request is resent only if it changes nothing or has a request ID
-/// (<see cref="ReadModifyWriteOperation"/>). Any other write ends with TIMEOUT, because it may have been applied, and
-/// resending it could apply it twice. <see cref="StalledForwards"/> acts before the coordinator counts as failed.
+/// coordinator fails instead, the request is resent only if it changes nothing, or has a request ID
+/// (<see cref="ReadModifyWriteOperation"/>) or a version (<see cref="ForwardedSets"/>). Any other write ends with
+/// TIMEOUT, because it may have been applied, and resending it could apply it twice. <see cref="StalledForwards"/> acts
+/// before the coordinator counts as failed.
 /// </remarks>
 internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
 {
@@ -83,8 +85,11 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     /// </summary>
     public long AgeMs => (Shard.Now.MonotonicMicros - _startedMicros) / Instant.MicrosPerMs;
 
-    public bool CanHedge =>
-        _hasRequestId && !_isHedged && _request.Session is not null && !RequestRouting.IsCommit(_request);
+    /// <summary>Whether this is a plain write, and its connection has sent another one of the key since.</summary>
+    public bool IsFollowed { get; set; }
+
+    public bool CanHedge => (_hasRequestId || !(_request.SenderVersion.IsNone || IsFollowed))
+        && !_isHedged && _request.Session is not null && !RequestRouting.IsCommit(_request);
 
     /// <summary>
     /// The first coordinator's reply to a hedged request: null while it is pending, empty if that attempt failed.
@@ -99,6 +104,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
         _forwards = 0;
         _direct = null;
         _hasRequestId = false;
+        IsFollowed = false;
         Sequence = ForwardSequence.Of(request);
         IsForHold = request.Kind == CommandKind.Lock;
         IsReusable = false;
@@ -204,6 +210,8 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
             OriginalCoordinatorReply = reply.Refused || CoalescedWrites.IsTimeoutReply(reply.Reply) ? [] : reply.Reply.ToArray();
         else if (_isOffer && reply.Refused)
             ForwardNormally();
+        else if (reply.MayBeApplied && !_request.SenderVersion.IsNone)
+            HedgeOrFail("its coordinator could not finish it");
         else if (!Shard.RefusedForwards.Defer(this, reply))
             RelayReply(reply);
         else if (!RetriesOnTick)
@@ -298,6 +306,21 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
         _isHedged = true;
         DeadlineMicros = long.MaxValue;
         SetRerouted(true);
+        if (!_request.SenderVersion.IsNone)
+            _request.RequestId = RequestId.OfWrite(_request.SenderVersion);
+    }
+
+    /// <summary>Handles a plain write whose coordinator may have applied it, and will not report the outcome.</summary>
+    private void HedgeOrFail(string why)
+    {
+        if (!CanHedge)
+        {
+            Fail(why);
+            return;
+        }
+        Shard.RefusedForwards.RefuseBefore(this);
+        OriginalCoordinatorReply = [];
+        new HedgedWrites(Shard, new Queue<ForwardOperation>([this])).Begin();
     }
 
     /// <summary>Sends the final reply. If this node ran the hedge, the reply must wait for the local log.</summary>
@@ -326,7 +349,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
         else if (ChangesNothing && NextCoordinator() is not Router.None and int next)
             Resend(next);
         else
-            Fail($"its coordinator, node {node}, went down");
+            HedgeOrFail($"its coordinator, node {node}, went down");
     }
 
     public override void OnTimeout()
@@ -369,11 +392,22 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
         _wasRetried = true;
         _direct = null;
         SetRerouted(true);
+        ForgetVersion();
         Shard.Operations.AssignNewId(this);
         if (refusal.IsEmpty)
             return;
         _refusal = refusal.ToArray();
         _excluded.Add(_node);
+    }
+
+    /// <summary>A refused SET is resent without a version, which may have been the reason for the refusal.</summary>
+    private void ForgetVersion()
+    {
+        Shard.ForwardedSets.OnEnded(this);
+        if (_request.Session is null || _request.SenderVersion.IsNone)
+            return;
+        _request.Attempt.SenderVersion = Version.None;
+        _request.Attempt.FirstEpoch = null;
     }
 
     /// <summary>Makes the retry read a quorum, and fail if a later write of its sequence has overtaken it.</summary>
@@ -459,6 +493,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     private void End()
     {
         SetRerouted(false);
+        Shard.ForwardedSets.OnEnded(this);
         Unregister();
         Shard.RefusedForwards.Resume(Sequence);
     }

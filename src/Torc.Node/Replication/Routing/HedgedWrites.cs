@@ -1,6 +1,6 @@
-// Gets one connection's read-modify-writes on one key past a stalled coordinator. Each is sent to another coordinator
-// too, with the same request ID. That second attempt is a hedge. Hedges run one at a time, which keeps their order. A
-// coordinator is stalled if it has stopped answering but does not count as down yet.
+// Gets one connection's read-modify-writes on one key, or its SET (ForwardedSets), past a stalled coordinator. Each is
+// sent to another coordinator too, with the same request ID. That second attempt is a hedge. Hedges run one at a time,
+// which keeps their order. A coordinator is stalled if it has stopped answering but does not count as down yet.
 //
 // The first attempt is not abandoned, because a stall is often short and a hedge cannot always learn the result. A row
 // records the ID and reply of each applied request, but a long reply may have reached no replica that still answers
@@ -45,7 +45,10 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
     /// version that it receives. So a shard whose clock is still lower has received neither a hedge nor a write that
     /// overwrote one.
     /// </summary>
-    public static Version MinVersionOf(RequestId id) => new(id.Number + ((ulong)DelayMs << Version.CounterBits), 0);
+    public static Version MinVersionOf(RequestId id) => MinVersionAfter(id.Number);
+
+    /// <summary>Like <see cref="MinVersionOf"/>, for a request that began at a timestamp.</summary>
+    public static Version MinVersionAfter(ulong stamp) => new(stamp + ((ulong)DelayMs << Version.CounterBits), 0);
 
     public void Begin()
     {

@@ -217,6 +217,8 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         // A node passes another node's request on, as a first attempt, only if it is one change behind.
         if (request is { RequestId.IsNone: false, MayBeApplied: false } && message.Epoch > 0)
             request.Attempt.FirstEpoch = request.RequestId.Node == from ? message.Epoch : message.Epoch - 1;
+        else if (request is { SenderVersion: { IsNone: false } version, MayBeApplied: false } && message.Epoch > 0)
+            request.Attempt.FirstEpoch = version.Actor.NodeId == shard.View.Self ? message.Epoch : message.Epoch - 1;
         if (request.NeedsNewerMapThan(shard.View.Map!))
             shard.Placement.AskForMap(from);
         shard.InDoubt.OnForwarded(request);
@@ -274,6 +276,7 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     {
         ForwardOperation operation = NewForward(request);
         operation.SetRerouted(isRerouted);
+        shard.ForwardedSets.OnForwarding(operation, coordinator);
         operation.Begin(coordinator);
     }
 

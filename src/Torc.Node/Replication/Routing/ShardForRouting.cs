@@ -17,6 +17,7 @@ namespace Torc.Node.Replication.Routing;
 internal sealed class ShardForRouting(Shard shard) : ShardCore(shard)
 {
     // Components that belong to routing.
+    public ForwardedSets ForwardedSets => field ??= new ForwardedSets(this); // makes SETs safe to send again
     public RefusedForwards RefusedForwards => Shard.RefusedForwards; // resends requests that a coordinator refused
     public RequestReplies Replies => Shard.Replies; // sends replies to clients and forwarding nodes
     public StalledForwards StalledForwards => Shard.StalledForwards; // moves requests off unresponsive coordinators

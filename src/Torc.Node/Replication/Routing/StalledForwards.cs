@@ -5,7 +5,7 @@ namespace Torc.Node.Replication.Routing;
 
 /// <summary>
 /// Finds the forwarded requests whose coordinator has stalled (stopped answering, but is not down yet), and gives them
-/// to another one. Reads and locks simply move. Writes with a request ID are hedged, that is, sent to both
+/// to another one. Reads and locks simply move. Updates and most SETs are hedged, that is, sent to both
 /// (<see cref="HedgedWrites"/>). Any other write has to wait, because the stalled node could apply it a second time.
 /// </summary>
 internal sealed class StalledForwards(ShardForRouting shard, RequestRouting routing)

@@ -99,6 +99,11 @@ internal sealed class RequestDispatcher(Shard shard)
 
     private void RunWrite(Request request)
     {
+        if (!request.SenderVersion.IsNone && !ForwardedSets.MayRun(shard.For.Routing, request))
+        {
+            shard.Replies.Error(request, ForwardedSets.RefusedError, refused: true);
+            return;
+        }
         var facts = WriteFacts.Of(
             shard.View.Map!, request, shard.OneRound.MayProposeForwarded(request), isCoordinator: true);
         switch (WriteRoutes.Choose(facts))
