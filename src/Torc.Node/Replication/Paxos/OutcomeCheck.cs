@@ -81,7 +81,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
             foreach (int replica in _isInSomeRow ? _ignored : ReplicaSet.Empty)
             {
                 if (replica >= operation.Replicas.Length
-                    || !Contacts.IsSilentSince(operation.Replicas[replica], operation.RecordKey, BeganStamp))
+                    || !IsSilentSince(operation.Replicas[replica], BeganStamp))
                     return true;
             }
             return false;
@@ -338,15 +338,16 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
             ushort node = operation.Replicas[replica];
             // A plain write that this shard has sent has already waited for its answers. Another request may have begun
             // before this process did, or on a node whose clock is ahead.
-            bool isComparable = operation.HasSentPlainWrite || (Contacts.HasHeardFrom(node)
-                && (operation.Shard.View.IsStalled(node)
-                    || (!operation.PlainVersion.IsNone && !operation.Shard.View.IsUp(node))));
+            bool isComparable = operation.HasSentPlainWrite || (Contacts.IsAbsent(node) && Contacts.HasHeardFrom(node));
             if (!isComparable || replica == operation.LocalIndex
-                || !Contacts.IsSilentSince(node, operation.RecordKey, StampBefore(attempt)))
+                || !IsSilentSince(node, StampBefore(attempt)))
                 return false;
         }
         return true;
     }
+
+    private bool IsSilentSince(ushort node, ulong stamp) =>
+        Contacts.IsSilentSince(node, operation.Request.Partition, _requestId, stamp);
 
     /// <summary>
     /// Returns a timestamp that this shard's clock had reached when an attempt arrived. If another node has sent the

@@ -14,7 +14,7 @@ namespace Torc.Node.Replication.Paxos;
 /// <remarks>
 /// A third party can combine this replica's answer with that of a silent peer: a reader that is not a replica, or the
 /// coordinator of a transaction, even on another shard of this node. This replica then vouches for its row, which
-/// counts as contact with all replicas of that key.
+/// counts as contact with all replicas for the requests in that row.
 /// </remarks>
 internal sealed class PeerContacts(ShardForPaxos shard)
 {
@@ -24,10 +24,10 @@ internal sealed class PeerContacts(ShardForPaxos shard)
     /// <summary>The slot for messages that may concern any partition.</summary>
     private const int AnyPartition = PartitionSlots;
 
-    private const int KeySlots = 4096;
+    private const int RequestSlots = 4096;
 
     private ulong[]?[] _stamps = []; // by node ID and slot; null if this process has not heard from the node
-    private readonly ulong[] _vouchedStamps = new ulong[KeySlots];
+    private readonly ulong[] _vouchedStamps = new ulong[RequestSlots];
 
     /// <summary>
     /// A timestamp that is below the next one that this shard issues. The clock's latest timestamp would not do,
@@ -58,7 +58,7 @@ internal sealed class PeerContacts(ShardForPaxos shard)
             return true;
         if (HasAbsentReplica(key.Partition))
             return false;
-        OnVouched(key);
+        OnVouched(row);
         return true;
     }
 
@@ -83,23 +83,37 @@ internal sealed class PeerContacts(ShardForPaxos shard)
             if (isUndecided && !key.IsPromised) // a hold may be what that write waits for
                 return false;
         }
-        OnVouched(record);
+        OnVouched(row);
+        if (key.IsWrite)
+            OnVouched(key.Entry.View());
         return true;
     }
 
-    /// <summary>Whether a node has sent nothing about a key's partition since the clock reached a timestamp.</summary>
-    public bool IsSilentSince(ushort node, in RecordKey key, ulong stamp)
+    /// <summary>
+    /// Whether a node has sent nothing about a partition, and this replica has not vouched for a request, since the
+    /// clock reached a timestamp.
+    /// </summary>
+    public bool IsSilentSince(ushort node, ushort partition, RequestId id, ulong stamp)
     {
-        int slot = key.Partition % PartitionSlots;
-        return _vouchedStamps[Promises.DbKeyHashOf(key) % KeySlots] < stamp
+        int slot = partition % PartitionSlots;
+        return _vouchedStamps[SlotOf(id)] < stamp
             && (!HasHeardFrom(node) || Math.Max(_stamps[node]![slot], _stamps[node]![AnyPartition]) < stamp);
     }
 
     /// <summary>Whether a node is down or stalled, and <see cref="IsSilentSince"/> holds.</summary>
-    public bool IsAbsentSince(ushort node, in RecordKey key, ulong stamp) =>
-        IsAbsent(node) && IsSilentSince(node, key, stamp);
+    public bool IsAbsentSince(ushort node, ushort partition, RequestId id, ulong stamp) =>
+        IsAbsent(node) && IsSilentSince(node, partition, id, stamp);
 
-    private void OnVouched(in RecordKey key) => _vouchedStamps[Promises.DbKeyHashOf(key) % KeySlots] = StampOfContact;
+    private void OnVouched(in RowView row)
+    {
+        shard.Clock.Observe(row.MaxVersion); // a batch's row is not stored yet
+        ulong stamp = StampOfContact;
+        _vouchedStamps[SlotOf(RequestId.OfWrite(row.BaseVersion))] = stamp;
+        for (ReadOnlySpan<byte> rest = row.RequestIds; RowRequestIds.TryRead(ref rest, out RowRequestEntry entry);)
+            _vouchedStamps[SlotOf(entry.Id)] = stamp;
+    }
+
+    private static int SlotOf(RequestId id) => (int)(StableHash.Combine(id.Node, id.Number) % RequestSlots);
 
     private bool IsUndecidedHere(in RecordKey key, in RowView row) =>
         row.MaxVersion.Actor.NodeId == shard.View.Self && shard.IsWriting(Promises.DbKeyHashOf(key));
@@ -132,7 +146,8 @@ internal sealed class PeerContacts(ShardForPaxos shard)
         return false;
     }
 
-    private bool IsAbsent(ushort node) =>
+    /// <summary>Whether a peer is down or stalled.</summary>
+    public bool IsAbsent(ushort node) =>
         node != shard.View.Self && (!shard.View.IsUp(node) || shard.View.IsStalled(node));
 
     private static bool IsAboutOnePartition(PeerMessageKind kind) => kind is PeerMessageKind.Write

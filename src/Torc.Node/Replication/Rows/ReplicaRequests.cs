@@ -617,7 +617,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         ReadOnlySpan<ushort> members = since.IsNone ? [] : shard.View.Map!.MembersOf(key.Partition);
         for (int replica = 0; replica < members.Length; replica++)
         {
-            if (shard.PeerContacts.IsAbsentSince(members[replica], key, since.Stamp)
+            if (shard.PeerContacts.IsAbsentSince(members[replica], key.Partition, promise.RequestId, since.Stamp)
                 && !shard.ReplacedWrites.PredatesStart(since)) // an earlier process may have heard from it
                 absent = absent.With(replica);
         }
