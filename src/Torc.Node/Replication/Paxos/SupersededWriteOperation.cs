@@ -78,10 +78,10 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
 
     protected override void OnEnded() => merged.OnLaterWriteEnded(IsAcknowledged);
 
-    /// <summary>Another coordinator would run the request as a new plain write.</summary>
+    /// <summary>Unless the request has a version, another coordinator would run it as a new plain write.</summary>
     protected override void OnCannotCoordinate()
     {
-        if (MayBeApplied && CanFindFirstAttempt)
+        if (MayBeApplied && CanFindFirstAttempt && Request.SenderVersion.IsNone)
             AnswerUnknown("a concurrent write superseded this write, and this node can no longer coordinate its key");
         else
             base.OnCannotCoordinate();

@@ -181,11 +181,10 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
         PlainAttempt first = FirstAttempt;
         if (!first.Version.IsNone)
             request.RequestId = RequestId.OfWrite(first.Version);
-        if (WasSent)
-        {
+        if (WasSent && request.SenderVersion.IsNone)
             request.Attempt.KeepReply(Stamp, Reply.Written);
+        if (WasSent)
             request.MayBeApplied = true;
-        }
         var update = new SupersededWriteOperation(Shard.ForPaxos, first, Merged);
         _merged = null;
         Shard.OverlappingWrites.Remove(this); // first, because the retry may answer the request at once

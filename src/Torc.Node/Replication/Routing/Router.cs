@@ -33,13 +33,14 @@ public static class Router
             : Compare(view, kind, partition, isSelfInSync, isLocal, excluded);
 
     /// <summary>
-    /// Whether this node is sick, and should leave an update to a healthier replica. If both ran updates of the key,
-    /// this node's late promises would keep preempting the other's, and its own updates would never finish. An update
-    /// that has come back from the other replicas stays here, because it would otherwise circle without a deadline.
-    /// So does one whose reply no other node could return.
+    /// Whether this node is sick, and should leave an update or a forwarded SET to a healthier replica. If both ran
+    /// updates of the key, this node's late promises would keep preempting the other's, and its own would never finish.
+    /// An update that has come back from the other replicas stays here, because it would otherwise circle without a
+    /// deadline. So does one whose reply no other node could return.
     /// </summary>
     internal static bool HandsOver(ClusterView view, Request request) =>
-        view.IsSelfSick && request is { Kind: CommandKind.ReadModifyWrite, Owner: null }
+        view.IsSelfSick
+        && request is { Kind: CommandKind.ReadModifyWrite, Owner: null } or { SenderVersion.IsNone: false }
         && !RequestRouting.IsCommit(request) && !(request.Session is not null && request.Attempt.WasForwarded)
         && !request.Attempt.MustFinishHere
         && Coordinator(view, request.RoutedKind, request.Partition, isSelfInSync: true, request.HasLocalLevel)
