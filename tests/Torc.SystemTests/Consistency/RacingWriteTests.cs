@@ -5,7 +5,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Consistency;
 
-/// <summary>Clients of three nodes race for one key at a time, in a database with the default settings.</summary>
+/// <summary>Clients of several nodes write at once, in a database with the default settings.</summary>
 public sealed class RacingWriteTests(ITestOutputHelper output)
 {
     private const int Nodes = 3, ClientsPerNode = 3, Commands = 40_000, CommandsPerKey = 40, Grants = 600;
@@ -33,6 +33,26 @@ public sealed class RacingWriteTests(ITestOutputHelper output)
             AwaitMore(clients, () => guarded.Grants, Grants);
             cluster[2].Restart();
             AwaitMore(clients, () => guarded.Grants, Grants);
+        });
+    }
+
+    /// <summary>The clients' nodes are not replicas of many keys, and forward those SETs.</summary>
+    [SystemFact]
+    public void Forwarded_SETs_succeed_while_one_node_freezes_and_another_is_killed()
+    {
+        using TorcCluster cluster = TorcCluster.Start(5);
+        SetClient[] clients =
+            [.. Enumerable.Range(0, 3 * ClientsPerNode).Select(number => new SetClient(cluster[number % 3], number))];
+        int Sets() => clients.Sum(static client => client.Sets);
+        Run(clients, () =>
+        {
+            AwaitMore(clients, Sets, Grants);
+            cluster[3].Process.Signal(Signals.Pause);
+            AwaitMore(clients, () => clients.Min(static client => client.Sets), Grants);
+            cluster[3].Process.Signal(Signals.Continue);
+            cluster.WaitUntilReady();
+            cluster[4].Kill();
+            AwaitMore(clients, () => clients.Min(static client => client.Sets), Grants);
         });
     }
 
@@ -95,6 +115,24 @@ public sealed class RacingWriteTests(ITestOutputHelper output)
         }
 
         public void Leave() => Interlocked.Decrement(ref _holders);
+    }
+
+    private sealed class SetClient(TorcNode node, int number) : NodeClient(node)
+    {
+        private int _sets;
+
+        public int Sets => Volatile.Read(ref _sets);
+
+        protected override void Send(RespClient connection)
+        {
+            string value = $"{Sets}";
+            string key = $"client:{number}:{Sets % 100}";
+            if (connection.Text("SET", key, value) is not "OK" and var reply)
+                Report($"SET was answered: {reply}");
+            else if (Sets % 10 == 0 && connection.Text("GET", key) is var read && read != value)
+                Report($"GET was answered {read} instead of {value}");
+            Interlocked.Increment(ref _sets);
+        }
     }
 
     /// <summary>Takes the lock, extends its lease with EXPIRE and with a plain SET, and releases it.</summary>

@@ -75,8 +75,10 @@ public sealed class SickNodeTests
         using TorcCluster cluster = TorcCluster.Start(3, "--partitions=16", "--shards=1");
         string job = new('j', 10_000);
         RespClient[] workers = [.. Enumerable.Range(0, Lists).Select(_ => cluster[0].Connect())];
+        string coordinated = WritesOf(cluster[2]);
         for (int list = 0; list < Lists; list++)
             workers[list].Text("RPUSH", $"list:{list}", $"{list}{job}", job).ShouldBe("2");
+        WritesOf(cluster[2]).ShouldNotBe(coordinated, "the node that will hang must coordinate some of the lists");
 
         using var hang = new DelayedSyncs(cluster[2], TimeSpan.FromMinutes(10));
         for (int list = 0; list < Lists; list++)
