@@ -89,7 +89,9 @@ internal sealed class NodeHost : IDisposable
             new NodeIdentity(self, identity.Incarnation, storage.Map, identity.ShardCount, storage.Vote)
             {
                 ClusterPort = settings.AdvertisedClusterPort(clusterPort),
-                Sentinel = settings.AdvertisedSentinelPort is > 0 and int port ? new(port, HostClock.Now.WallMs) : null,
+                Sentinel = settings.AdvertisedSentinelPort is > 0 and int port
+                    ? new(port, HostClock.Now.WallMs) { ReplicaPort = settings.AdvertisedReplicaPort }
+                    : null,
             },
             NodeConfiguration.Formation(settings, storage.Map is null ? null : identity.FirstNodes), NodeConfiguration.Options(settings),
             NodeConfiguration.Limits(settings), ProcessEnvironment, CommandFamilies.CreateTable());
@@ -286,6 +288,7 @@ internal sealed class NodeHost : IDisposable
     {
         Session session = _parts.Node.OpenSession(id, address, localAddress, isClusterClient);
         connection.Features.Get<SentinelService>()?.Attach(session);
+        connection.Features.Get<ReplicaRole>()?.Attach(session);
         if (connection.Features.Get<CertificateIdentity>() is { User: { } user })
             session.Login.TryLogInAs(user);
         if (_governor is { IsEnforcing: true })

@@ -282,6 +282,7 @@ internal static class ServerProcess
         Listen(SettingTable.Port, tls.Wrap(connection => listener.OnConnected(connection, isClusterClient: false)));
         Listen(SettingTable.ClusterPort, tls.Wrap(connection => listener.OnConnected(connection, isClusterClient: true)));
         Listen(UnixSocketSettings.File, connection => listener.OnConnected(connection, isClusterClient: false));
+        Listen(SentinelSettings.ReplicaPort, tls.Wrap(connection => SentinelPort.ServeAsReplica(connection, listener)));
         if (ports.Has(SentinelSettings.Port))
         {
             var sentinel = new SentinelPort(

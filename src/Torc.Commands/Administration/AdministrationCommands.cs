@@ -1,4 +1,5 @@
 using Torc.Commands.Backups;
+using Torc.Commands.Sentinel;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -14,7 +15,8 @@ internal static class AdministrationCommands
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Make("role", "2.8.12", OnRole, "Always reports a master with no replicas, because every node accepts writes. "
+        Make("role", "2.8.12", OnRole, "Reports a master with no replicas, because every node accepts writes. "
+            + "On sentinel-replica-port, it reports a replica. "
             + "Use CLUSTER SHARDS or torc status to see the cluster.") with
         {
             Flags = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast, Categories = FastAdminCategories,
@@ -50,6 +52,11 @@ internal static class AdministrationCommands
 
     private static void OnRole(in SessionContext context)
     {
+        if (ReplicaRole.AppliesTo(context.Session))
+        {
+            ReplicaRole.WriteRole(context.Session, context.Reply);
+            return;
+        }
         context.Reply.ArrayHeader(3);
         context.Reply.Bulk("master"u8);
         context.Reply.Integer(0);

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Torc.Commands.Backups;
 using Torc.Commands.Search.Indexes;
+using Torc.Commands.Sentinel;
 using Torc.Node;
 using Torc.Node.Clients.ClusterMode;
 using Torc.Node.Clients.Sessions;
@@ -204,7 +205,16 @@ internal static class InfoSections
     /// </summary>
     private static void Replication(Session session, StringBuilder text)
     {
-        Line(text, "role", "master");
+        bool isReplica = ReplicaRole.AppliesTo(session);
+        Line(text, "role", isReplica ? "slave" : "master");
+        if (isReplica)
+        {
+            (string host, int port) = ReplicaRole.MasterOf(session);
+            Line(text, "master_host", host);
+            Line(text, "master_port", port);
+            Line(text, "master_link_status", "up");
+            Line(text, "master_sync_in_progress", 0);
+        }
         Line(text, "connected_slaves", 0);
         Line(text, "master_failover_state", "no-failover");
         Line(text, "master_replid", session.View.Map is { } map ? NodeNames.ReplicationId(map.ClusterId) : NodeNames.None);
@@ -270,7 +280,9 @@ internal static class InfoSections
     private static void Cluster(Session session, StringBuilder text)
     {
         ClusterView view = session.View;
-        Line(text, "cluster_enabled", session.IsClusterClient || session.Node.Options.ReportsClusterEnabled ? 1 : 0);
+        bool isEnabled = session.IsClusterClient
+            || (session.Node.Options.ReportsClusterEnabled && !ReplicaRole.AppliesTo(session));
+        Line(text, "cluster_enabled", isEnabled ? 1 : 0);
         Line(text, "torc_cluster_id", view.Map is { } map ? map.ClusterId.ToString("x16", CultureInfo.InvariantCulture) : "");
         Line(text, "torc_node", view.Self);
         Line(text, "torc_epoch", (long)(view.Map?.Epoch ?? 0));

@@ -163,7 +163,7 @@ internal static class AuthenticationCommands
         if (hasRole)
         {
             reply.Bulk("role"u8);
-            reply.Bulk("master"u8);
+            reply.Bulk(ReplicaRole.AppliesTo(session) ? "replica"u8 : "master"u8);
         }
         reply.Bulk("modules"u8);
         Modules.Write(reply, protocol);

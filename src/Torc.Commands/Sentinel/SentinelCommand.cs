@@ -17,7 +17,7 @@ internal static class SentinelCommand
         "GET-MASTER-ADDR-BY-NAME <master-name>", "    Show the host and port that clients should use.",
         "MASTERS", "    Describe that node once for each name in sentinel-master-name.",
         "MASTER <master-name>", "    Describe that node.",
-        "REPLICAS <master-name>", "    Return an empty list, because every node accepts writes.",
+        "REPLICAS <master-name>", "    List the other healthy nodes that have a sentinel-replica-port.",
         "SENTINELS <master-name>", "    List the other reachable nodes that have a Sentinel port.",
         "CKQUORUM <master-name>", "    Check that this node reaches enough nodes to name a master.",
         "MYID", "    Show this node's ID.",
@@ -41,7 +41,8 @@ internal static class SentinelCommand
             Make("primaries", OnMasters, "", "Valkey's name for MASTERS."),
             Make("master", OnMaster, MasterName, "Describes the node that Sentinel clients should use."),
             Make("primary", OnMaster, MasterName, "Valkey's name for MASTER."),
-            Make("replicas", OnReplicas, MasterName, "Returns an empty list, because every node accepts writes."),
+            Make("replicas", OnReplicas, MasterName,
+                "Lists the other healthy nodes of this data center that have a sentinel-replica-port."),
             Make("slaves", OnReplicas, MasterName, "The older name for REPLICAS."),
             Make("sentinels", OnSentinels, MasterName,
                 "Lists the other reachable nodes of this data center that have a Sentinel port."),
@@ -73,8 +74,7 @@ internal static class SentinelCommand
 
     private static void OnAddress(in SessionContext context)
     {
-        SentinelService service = ServiceOf(context);
-        if (!service.MasterNames.Contains(context.Arguments[2].Text()) || service.Topology.Master is not { } master)
+        if (!ServiceOf(context).Topology.Masters.TryGetValue(context.Arguments[2].Text(), out SentinelInstance? master))
         {
             context.Reply.NullArray(context.Session.Protocol);
             return;
@@ -88,7 +88,7 @@ internal static class SentinelCommand
     {
         SentinelService service = ServiceOf(context);
         SentinelTopology topology = service.Topology;
-        IReadOnlyList<string> names = topology.Master is null ? [] : service.MasterNames;
+        IReadOnlyList<string> names = topology.HasMasters ? service.MasterNames : [];
         context.Reply.ArrayHeader(names.Count);
         foreach (string name in names)
             WriteMaster(context, name, topology);
@@ -102,8 +102,22 @@ internal static class SentinelCommand
 
     private static void OnReplicas(in SessionContext context)
     {
-        if (FindTopology(context) is not null)
-            context.Reply.ArrayHeader(0);
+        if (FindTopology(context) is not { } topology)
+            return;
+        string name = context.Arguments[2].Text();
+        IReadOnlyList<SentinelInstance> replicas = topology.ReplicasOf(name);
+        context.Reply.ArrayHeader(replicas.Count);
+        foreach (SentinelInstance replica in replicas)
+        {
+            SentinelInstance master = topology.Masters[name];
+            WriteInstance(
+                context, replica.NameFor(context.Session), replica,
+                ("flags", "slave"),
+                ("role-reported", "slave"),
+                ("master-link-status", "ok"),
+                ("master-host", master.HostFor(context.Session)),
+                ("master-port", $"{master.Port}"));
+        }
     }
 
     private static void OnSentinels(in SessionContext context)
@@ -141,7 +155,7 @@ internal static class SentinelCommand
 
     private static bool CheckQuorum(in SessionContext context, SentinelTopology topology)
     {
-        if (topology.Master is not null)
+        if (topology.HasMasters)
             return true;
         context.Reply.Error(
             $"NOQUORUM this node reaches {topology.Reachable} of the {topology.Quorum} cluster members that it needs "
@@ -150,11 +164,11 @@ internal static class SentinelCommand
     }
 
     private static void WriteMaster(in SessionContext context, string name, SentinelTopology topology) => WriteInstance(
-        context, name, topology.Master!,
+        context, name, topology.Masters[name],
         ("flags", "master"),
         ("role-reported", "master"),
         ("down-after-milliseconds", $"{context.Session.Node.Options.PeerSilenceMs}"),
-        ("num-slaves", "0"),
+        ("num-slaves", $"{topology.ReplicasOf(name).Count}"),
         ("num-other-sentinels", $"{topology.OtherSentinels.Count}"),
         ("quorum", $"{topology.Quorum}"));
 

@@ -104,13 +104,12 @@ internal static class SentinelPortCommands
     private static string SentinelSection(SentinelService service, Session session)
     {
         SentinelTopology topology = service.Topology;
-        int count = topology.Master is null ? 0 : service.MasterNames.Count;
-        var text = new StringBuilder($"# Sentinel\r\nsentinel_masters:{count}\r\n");
-        for (int i = 0; i < count; i++)
+        var text = new StringBuilder($"# Sentinel\r\nsentinel_masters:{topology.Masters.Count}\r\n");
+        for (int i = 0; i < topology.Masters.Count; i++)
         {
-            text.Append($"master{i}:name={service.MasterNames[i]},status=ok,");
-            text.Append($"address={topology.Master!.HostFor(session)}:{topology.Master.Port},");
-            text.Append($"slaves=0,sentinels={topology.OtherSentinels.Count + 1}\r\n");
+            string name = service.MasterNames[i];
+            text.Append($"master{i}:name={name},status=ok,address={topology.Masters[name].NameFor(session)},");
+            text.Append($"slaves={topology.ReplicasOf(name).Count},sentinels={topology.OtherSentinels.Count + 1}\r\n");
         }
         return text.ToString();
     }

@@ -18,14 +18,16 @@ public sealed record SentinelEvent(string Channel, Func<Session, string> Format)
 /// <param name="node">The local node.</param>
 /// <param name="masterNames">The names under which clients can ask for the master.</param>
 /// <param name="requiresLogin">Whether clients must authenticate as they do on the client port.</param>
-public sealed class SentinelService(TorcNode node, IReadOnlyList<string> masterNames, bool requiresLogin)
+/// <param name="spreadsMasters">Whether the names lead to different nodes.</param>
+public sealed class SentinelService(
+    TorcNode node, IReadOnlyList<string> masterNames, bool requiresLogin, bool spreadsMasters)
 {
     private volatile SentinelTopology _topology = SentinelTopology.None;
     private ClusterView? _view;
-    private SentinelInstance? _lastMaster;
+    private SentinelTopology _announced = SentinelTopology.None; // the last snapshot that had masters
 
     /// <summary>False while the node is not a member, or reaches too few nodes to name a master.</summary>
-    public bool HasMaster => _topology.Master is not null;
+    public bool HasMaster => _topology.HasMasters;
 
     internal IReadOnlyList<string> MasterNames => masterNames;
 
@@ -45,24 +47,28 @@ public sealed class SentinelService(TorcNode node, IReadOnlyList<string> masterN
         if (view == _view)
             return [];
         _view = view;
-        SentinelTopology before = _topology;
-        _topology = SentinelTopology.Of(view, id => InfoOf(view, id));
-        if (_topology.Master is not { } master)
+        _topology = SentinelTopology.Of(view, masterNames, spreadsMasters, id => InfoOf(view, id));
+        if (!_topology.HasMasters)
             return [];
-
-        var events = new List<SentinelEvent>();
-        foreach (string name in masterNames)
-        {
-            if (_lastMaster is { } old && old != master)
-                events.Add(new("+switch-master", to => $"{name} {Address(old, to)} {Address(master, to)}"));
-            foreach (SentinelInstance added in _topology.OtherSentinels.Except(before.OtherSentinels))
-            {
-                events.Add(new(
-                    "+sentinel", to => $"sentinel {added.Id} {Address(added, to)} @ {name} {Address(master, to)}"));
-            }
-        }
-        _lastMaster = master;
+        SentinelEvent[] events = [.. masterNames.SelectMany(name => Changes(name, _announced, _topology))];
+        _announced = _topology;
         return events;
+    }
+
+    private static IEnumerable<SentinelEvent> Changes(string name, SentinelTopology before, SentinelTopology after)
+    {
+        SentinelInstance master = after.Masters[name];
+        if (before.Masters.TryGetValue(name, out SentinelInstance? old) && old != master)
+            yield return new("+switch-master", to => $"{name} {Address(old, to)} {Address(master, to)}");
+        foreach (SentinelInstance added in after.OtherSentinels.Except(before.OtherSentinels))
+            yield return new("+sentinel", to => $"sentinel {added.Id} {Locate(added, to)}");
+        foreach (SentinelInstance added in after.ReplicasOf(name).Except(before.ReplicasOf(name)))
+            yield return new("+slave", to => $"slave {added.NameFor(to)} {Locate(added, to)}");
+        foreach (SentinelInstance lost in before.ReplicasOf(name).Except(after.ReplicaPorts))
+            yield return new("+sdown", to => $"slave {lost.NameFor(to)} {Locate(lost, to)}");
+
+        string Locate(SentinelInstance instance, Session to) =>
+            $"{Address(instance, to)} @ {name} {Address(master, to)}";
     }
 
     private SentinelInfo? InfoOf(ClusterView view, ushort id) =>

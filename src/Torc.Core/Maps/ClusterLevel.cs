@@ -300,6 +300,9 @@ public static class ClusterLevel
     /// <summary>From this level on a scan sends its pattern to the other replicas.</summary>
     public const byte ScanPatterns = 10;
 
+    /// <summary>From this level on a relayed status includes the member's <c>sentinel-replica-port</c>.</summary>
+    public const byte RelayedReplicaPorts = 10;
+
     /// <summary>From this level on any cluster can collect tombstones without the nodes that are absent.</summary>
     public const byte WatermarksWithoutAbsentNodes = 10;
 

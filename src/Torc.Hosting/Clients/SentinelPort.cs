@@ -18,7 +18,15 @@ internal sealed partial class SentinelPort(
     private readonly SentinelService _service = new(
         node,
         SentinelSettings.SplitNames(settings.Get(SentinelSettings.MasterName)),
-        requiresLogin: settings.Get(SentinelSettings.Auth) == SwitchChoice.On);
+        requiresLogin: settings.Get(SentinelSettings.Auth) == SwitchChoice.On,
+        spreadsMasters: settings.Get(SentinelSettings.SpreadMasters) == SwitchChoice.On);
+
+    /// <summary>Serves a connection to <c>sentinel-replica-port</c>.</summary>
+    internal static Task ServeAsReplica(ConnectionContext connection, RespListener listener)
+    {
+        connection.Features.Set(ReplicaRole.Instance);
+        return listener.OnConnected(connection, isClusterClient: false);
+    }
 
     /// <summary>
     /// Without a master, the connection is closed unanswered, because that is the only signal that makes every client

@@ -424,7 +424,10 @@ public static class SettingTable
 
     /// <summary>The TCP ports on which a node can listen.</summary>
     internal static IReadOnlyList<Setting<int>> Ports { get; } =
-        [Port, PeerPort, HttpPort, ClusterPort, MemcachedSettings.Port, SqlSettings.Port, SentinelSettings.Port];
+    [
+        Port, PeerPort, HttpPort, ClusterPort, MemcachedSettings.Port, SqlSettings.Port, SentinelSettings.Port,
+        SentinelSettings.ReplicaPort,
+    ];
 
     private static readonly Dictionary<string, Setting> ByName = All
         .SelectMany(static setting => setting.AcceptedNames.Select(name => KeyValuePair.Create(name, setting)))

@@ -46,6 +46,11 @@ public sealed class SettingValues
     public int AdvertisedSentinelPort =>
         Get(SentinelSettings.Port) is > 0 and int port ? AdvertisedPort(SentinelSettings.AdvertisedPort, port) : 0;
 
+    /// <summary>The replica port that is advertised to Sentinel clients, or 0 if the node has none.</summary>
+    public int AdvertisedReplicaPort => Get(SentinelSettings.ReplicaPort) is > 0 and int port
+        ? AdvertisedPort(SentinelSettings.AdvertisedReplicaPort, port)
+        : 0;
+
     /// <summary>The port that is advertised to Redis clients.</summary>
     public int AdvertisedRespPort => HostAndPort.TryParse(Get(SettingTable.Advertise), out HostAndPort address) ? address.Port : Get(SettingTable.Port);
 

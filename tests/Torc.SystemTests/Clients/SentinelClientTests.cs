@@ -14,10 +14,50 @@ public sealed class SentinelClientTests
     private const string Password = "secret";
 
     [SystemFact]
-    public async Task Sentinel_clients_keep_working_when_their_node_is_killed()
+    public Task Sentinel_clients_keep_working_when_their_node_is_killed() => KillMasters(static _ => []);
+
+    [SystemFact]
+    public Task Sentinel_clients_keep_writing_to_the_master_if_replicas_are_listed()
+    {
+        int first = FreePorts.Take(3);
+        return KillMasters(id => [$"--sentinel-replica-port={first + id}"]);
+    }
+
+    /// <summary>All of these clients except redis-py check the role that a replica reports.</summary>
+    [SystemFact]
+    public async Task Clients_that_read_from_replicas_use_another_node()
     {
         int[] ports = [.. Enumerable.Range(FreePorts.Take(3), 3)];
-        using var cluster = TorcCluster.Start(3, id => [$"--sentinel-port={ports[id]}"], $"--requirepass={Password}");
+        int first = FreePorts.Take(3);
+        using var cluster = TorcCluster.Start(
+            3, id => [$"--sentinel-port={ports[id]}", $"--sentinel-replica-port={first + id}"],
+            $"--requirepass={Password}", "--sentinel-auth=no");
+        TorcNode master = AgreedMaster(cluster, ports);
+        string[] others = [.. cluster.Nodes.Where(node => node != master).Select(static node => $"{node.Port}")];
+        using RespClient sentinel = Connect(ports[0]), writer = Connect(master.Port);
+        Wait.UntilHolds(() => sentinel.Call("SENTINEL", "REPLICAS", "mymaster").Items.Count.ShouldBe(2));
+        writer.Text("SET", "key", "value").ShouldBe("OK");
+
+        string[][] commands =
+        [
+            ["node", "node/sentinel-replica.js"], [Tool.Python, "python/sentinel_replica.py"],
+            ["php", "php/sentinel-replica.php"], ["ruby", "ruby/sentinel_replica.rb"],
+        ];
+        foreach (string[] command in commands)
+        {
+            using var client = new ScriptClient(command, Password, $"{ports[0]}");
+            client.Ask("key", Wait.Timeout).ShouldBeOneOf([.. others.Select(static port => $"value {port}")]);
+        }
+        using ConnectionMultiplexer stackExchange = await ConnectionMultiplexer.ConnectAsync(
+            $"127.0.0.1:{ports[0]},serviceName=mymaster,password={Password},allowAdmin=true");
+        $"{stackExchange.GetDatabase().StringGet("key", CommandFlags.DemandReplica)}".ShouldBe("value");
+    }
+
+    private static async Task KillMasters(Func<int, string[]> optionsOf)
+    {
+        int[] ports = [.. Enumerable.Range(FreePorts.Take(3), 3)];
+        using var cluster = TorcCluster.Start(
+            3, id => [$"--sentinel-port={ports[id]}", .. optionsOf(id)], $"--requirepass={Password}");
         TorcNode master = AgreedMaster(cluster, ports);
         string[] arguments = [Password, .. ports.Select(static port => $"{port}")];
         using var ioredis = new ScriptClient(["node", "node/sentinel.js"], arguments);
@@ -52,7 +92,8 @@ public sealed class SentinelClientTests
             (await ioredis.AskAsync(member).WaitAsync(Wait.Timeout)).ShouldBe($"{writes} {master.Port}");
             (await redisPy.AskAsync(member).WaitAsync(Wait.Timeout)).ShouldBe($"{writes} {master.Port}");
             IDatabase database = stackExchange.GetDatabase();
-            Wait.Until("StackExchange.Redis to reconnect", () => database.IsConnected("dotnet"));
+            Wait.Until(
+                "StackExchange.Redis to reconnect", () => database.IsConnected("dotnet", CommandFlags.DemandMaster));
             database.SetAdd("dotnet", member);
             database.SetLength("dotnet").ShouldBe(writes);
 

@@ -1,4 +1,6 @@
+using System.Globalization;
 using Torc.Commands.Sentinel;
+using Torc.Node.Cluster.Links;
 using Torc.Tests.Node;
 using Torc.Tests.Node.Clients.Access;
 
@@ -50,6 +52,76 @@ public sealed class SentinelTests
     }
 
     [Fact]
+    public void The_other_live_nodes_are_listed_as_replicas_and_changes_are_announced()
+    {
+        LoopNode node = Connect(0);
+        ReplicaPorts(node, "main").ShouldBe([6480, 6481]);
+        Ask(node, "SENTINEL MASTER main").ShouldContain("num-slaves 2 ");
+        Ask(node, "SUBSCRIBE +slave +sdown");
+        string replica = $"slave 127.0.0.1:6481 127.0.0.1 6481 @ main {Address(0)}";
+
+        _cluster.Kill(2);
+
+        Events(0).ShouldBe($"message +sdown {replica}");
+        ReplicaPorts(Connect(1), "main").ShouldBe([6480]);
+
+        _cluster.RestartLinks(2);
+        _cluster.Elapse(1_000);
+
+        Events(0).ShouldBe($"message +slave {replica}");
+    }
+
+    [Fact]
+    public void The_master_is_its_own_replica_if_no_other_node_has_a_replica_port()
+    {
+        SentinelPeers peers = _cluster[0].Node.SentinelPeers;
+        peers[1] = peers[1]! with { ReplicaPort = 0 };
+        peers[2] = peers[2]! with { ReplicaPort = 0 };
+
+        ReplicaPorts(Connect(0), "main").ShouldBe([6479]);
+    }
+
+    [Fact]
+    public void The_replica_port_serves_data_and_reports_the_role_of_a_replica()
+    {
+        _cluster[0].Call("SET", "key", "value");
+        LoopNode node = _cluster[1];
+        node.Reconnect();
+        ReplicaRole.Instance.Attach(node.Session);
+
+        Ask(node, "GET key").ShouldBe("value");
+        Ask(node, "ROLE").ShouldBe("slave 127.0.0.1 :6380 connected :0");
+        Ask(node, "INFO replication").ShouldContain("role:slave master_host:127.0.0.1 master_port:6380 ");
+        Ask(node, "HELLO").ShouldContain("role replica");
+        Ask(node, "INFO cluster").ShouldContain("cluster_enabled:0");
+        Ask(node, "CLUSTER NODES").ShouldStartWith("-ERR unknown command");
+    }
+
+    [Fact]
+    public void Master_names_can_be_spread_and_a_failure_moves_only_the_name_of_the_failed_node()
+    {
+        string[] names = ["a", "b", "c"];
+        LoopNode node = Connect(2, names: names);
+        names.Select(MasterOf).ShouldAllBe(master => master == Address(0));
+
+        Connect(2, names: names, spreadsMasters: true);
+        names.Select(MasterOf).ShouldBe([Address(0), Address(1), Address(2)]);
+        ReplicaPorts(node, "b").ShouldBe([6479, 6481]);
+        Ask(node, "SUBSCRIBE +switch-master");
+
+        _cluster.Kill(1);
+
+        Events(2).ShouldBe($"message +switch-master b {Address(1)} {Address(0)}");
+
+        _cluster.RestartLinks(1);
+        _cluster.Elapse(1_000);
+
+        Events(2).ShouldBe($"message +switch-master b {Address(0)} {Address(1)}");
+
+        string MasterOf(string name) => Ask(node, $"SENTINEL GET-MASTER-ADDR-BY-NAME {name}");
+    }
+
+    [Fact]
     public void An_isolated_node_announces_no_master()
     {
         LoopNode node = Connect(2);
@@ -94,10 +166,10 @@ public sealed class SentinelTests
         Ask(_cluster[1], "SENTINEL MASTERS").ShouldContain("set sentinel-port");
     }
 
-    private LoopNode Connect(int id, bool requiresLogin = true)
+    private LoopNode Connect(int id, bool requiresLogin = true, string[]? names = null, bool spreadsMasters = false)
     {
         LoopNode node = _cluster[id];
-        _services[id] = new SentinelService(node.Node, ["main"], requiresLogin);
+        _services[id] = new SentinelService(node.Node, names ?? ["main"], requiresLogin, spreadsMasters);
         _services[id].Tick();
         node.Reconnect();
         _services[id].Attach(node.Session);
@@ -109,6 +181,10 @@ public sealed class SentinelTests
         SentinelClient.Of(_cluster[id].Session)!.Publish(_services[id].Tick());
         return Words(_cluster[id].TakeOutput());
     }
+
+    private static int[] ReplicaPorts(LoopNode node, string name) =>
+        [.. Ask(node, $"SENTINEL REPLICAS {name}").Split(" port ").Skip(1)
+            .Select(static fields => int.Parse(fields.Split(' ')[0], CultureInfo.InvariantCulture))];
 
     private string Address(int id) => $"127.0.0.1 {_cluster[id].Node.Identity.Self.RespPort}";
 

@@ -54,7 +54,7 @@ internal sealed class LoopNode
         var identity = new NodeIdentity(info, birth << 16 | starts, map, cluster.ShardCount)
         {
             ClusterPort = 16379 + index,
-            Sentinel = new(26379 + index, cluster.WallMs),
+            Sentinel = new(26379 + index, cluster.WallMs) { ReplicaPort = 6479 + index },
         };
         Disks = disks ?? [.. Enumerable.Range(0, cluster.ShardCount).Select(static _ => new CrashableDisk())];
         Node = new TorcNode(

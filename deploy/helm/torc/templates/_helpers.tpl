@@ -62,6 +62,9 @@ http: 8379
 {{ $name }}: {{ . }}
 {{- end }}
 {{- end }}
+{{- with get $.Values.settings "sentinel-replica-port" | int }}
+replica: {{ . }}
+{{- end }}
 {{- end }}
 
 {{/*

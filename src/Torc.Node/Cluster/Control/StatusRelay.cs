@@ -1,3 +1,4 @@
+using Torc.Core.Maps;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Cluster.Messages;
 
@@ -80,8 +81,16 @@ internal sealed class StatusRelay(TorcNode node, Func<ushort, Instant, bool> isH
         IsStopping = peer.IsStopping,
         HasFullDisk = peer.HasFullDisk,
         ClusterPort = node.ClusterPorts.Of(peer.Node.Id),
-        Sentinel = node.SentinelPeers[peer.Node.Id],
+        Sentinel = SentinelOf(peer.Node.Id),
     };
+
+    private SentinelInfo? SentinelOf(ushort member)
+    {
+        SentinelInfo? info = node.SentinelPeers[member];
+        return info is { ReplicaPort: > 0 } && node.View.Map is not { Level: >= ClusterLevel.RelayedReplicaPorts }
+            ? info with { ReplicaPort = 0 }
+            : info;
+    }
 
     private byte[] Encode(IEnumerable<ushort> members)
     {

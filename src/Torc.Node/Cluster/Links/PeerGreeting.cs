@@ -5,7 +5,7 @@
 //   | flags u8 (1: has secret, 2: log may lack writes) | nonce 16 | recovered offset i64 |
 //   | log position of the other node | earlier runs u8, then that many log runs | port for cluster clients u16 |
 //   | optional: Sentinel port u16 (0: none), start time i64 | optional: failover ID u64 |
-//   | additions of later versions | crc32c u32 |
+//   | optional: Sentinel replica port u16 | additions of later versions | crc32c u32 |
 //
 // The field "bytes" is the length of the whole greeting, and the checksum covers everything before it. A later version
 // adds its fields before the checksum, and an earlier version skips them. A peer is refused before any frame is read if
@@ -103,7 +103,10 @@ public sealed record PeerGreeting(
         to.WriteUInt16(ProtocolVersion);
         int length = BytesMin + sizeof(byte) + Runs.Earlier.Length * LogRun.Bytes + sizeof(ushort);
         SentinelInfo? sentinel = Sentinel ?? (FailoverId == 0 ? null : new SentinelInfo(Port: 0, StartedMs: 0));
-        length += (sentinel is null ? 0 : SentinelInfo.Bytes) + (FailoverId == 0 ? 0 : sizeof(ulong));
+        int replicaPort = Sentinel?.ReplicaPort ?? 0;
+        bool hasFailoverId = FailoverId != 0 || replicaPort != 0;
+        length += (sentinel is null ? 0 : SentinelInfo.Bytes) + (hasFailoverId ? sizeof(ulong) : 0)
+            + (replicaPort == 0 ? 0 : sizeof(ushort));
         to.WriteUInt16((ushort)length);
         to.WriteUInt16(Node);
         to.WriteUInt32((uint)ProcessId);
@@ -124,8 +127,10 @@ public sealed record PeerGreeting(
             run.Encode(to);
         to.WriteUInt16((ushort)ClusterPort);
         sentinel?.Encode(to);
-        if (FailoverId != 0)
+        if (hasFailoverId)
             to.WriteUInt64(FailoverId);
+        if (replicaPort != 0)
+            to.WriteUInt16((ushort)replicaPort);
         to.WriteUInt32(Crc32C.Compute(to.Written[start..]));
     }
 
@@ -185,7 +190,8 @@ public sealed record PeerGreeting(
         ulong low = reader.ReadUInt64(), high = reader.ReadUInt64();
         long recoveredOffset = reader.ReadInt64();
         LogPosition logOfPeer = LogPosition.Decode(ref reader);
-        return new PeerGreeting(node, processId, digest, incarnation, new UInt128(high, low), (flags & SecretFlag) != 0)
+        var greeting = new PeerGreeting(
+            node, processId, digest, incarnation, new UInt128(high, low), (flags & SecretFlag) != 0)
         {
             ClusterId = clusterId,
             Birth = birth,
@@ -199,6 +205,9 @@ public sealed record PeerGreeting(
             Sentinel = reader.Remaining >= SentinelInfo.Bytes + sizeof(uint) ? SentinelInfo.Decode(ref reader) : null,
             FailoverId = reader.Remaining >= sizeof(ulong) + sizeof(uint) ? reader.ReadUInt64() : 0,
         };
+        return greeting.Sentinel is { } sentinel && reader.Remaining >= sizeof(ushort) + sizeof(uint)
+            ? greeting with { Sentinel = sentinel with { ReplicaPort = reader.ReadUInt16() } }
+            : greeting;
     }
 
     /// <summary>Decodes the earlier runs, which the first release with this protocol version does not send.</summary>

@@ -9,6 +9,12 @@ public sealed record SentinelInfo(int Port, long StartedMs)
 {
     internal const int Bytes = sizeof(ushort) + sizeof(long);
 
+    /// <summary>
+    /// The advertised port on which the node reports the role of a replica, or 0. Messages carry it as a separate
+    /// field, because older versions do not know it.
+    /// </summary>
+    public int ReplicaPort { get; init; }
+
     internal void Encode(ByteWriter to)
     {
         to.WriteUInt16((ushort)Port);

@@ -11,14 +11,15 @@ namespace Torc.Node.Cluster.Messages;
 /// <remarks>
 /// A <see cref="PeerMessageKind.MemberStatuses"/> message is a series of groups, so that members with the same status
 /// cost two bytes each: <c>count u16 | node IDs u16 | map epoch u64</c>. An epoch of 0 withdraws the status. Any other
-/// is followed by <c>flags u8 (1: slow disk, 2: has hints, 4: stopping, 8: full disk, 16: hung disk, 32: distant) |
-/// cluster port u16 | Sentinel port u16 and start time i64 | count u16 | partitions that are not in sync, u16 each |
-/// count u16 | those of them that are locally in sync</c>. Older versions ignore the flags from 16 on.
+/// is followed by <c>flags u8 (1: slow disk, 2: has hints, 4: stopping, 8: full disk, 16: hung disk, 32: distant,
+/// 64: has a replica port) | cluster port u16 | Sentinel port u16 and start time i64 | with flag 64: replica port u16 |
+/// count u16 | partitions that are not in sync, u16 each | count u16 | those of them that are locally in sync</c>.
+/// Older versions ignore the flags 16 and 32. Flag 64 needs cluster level 10.
 /// </remarks>
 internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> CatchingUp)
 {
     private const int SlowDiskFlag = 1, HintsFlag = 2, StoppingFlag = 4, FullDiskFlag = 8;
-    private const int HungDiskFlag = 16, DistantFlag = 32;
+    private const int HungDiskFlag = 16, DistantFlag = 32, ReplicaPortFlag = 64;
 
     /// <summary>One flag per partition, set if the replica is in sync only within its own data center.</summary>
     public ImmutableArray<bool> LocallyInSync { get; init; } = [];
@@ -41,12 +42,16 @@ internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Catchi
         to.WriteUInt64(status?.MapEpoch ?? 0);
         if (status is null)
             return;
+        int replicaPort = status.Sentinel?.ReplicaPort ?? 0;
         to.WriteByte((byte)((status.Sickness.HasFlag(Sickness.SlowDisk) ? SlowDiskFlag : 0)
             | (status.Sickness.HasFlag(Sickness.HungDisk) ? HungDiskFlag : 0)
             | (status.Sickness.HasFlag(Sickness.Distant) ? DistantFlag : 0) | (status.HasHints ? HintsFlag : 0)
-            | (status.IsStopping ? StoppingFlag : 0) | (status.HasFullDisk ? FullDiskFlag : 0)));
+            | (status.IsStopping ? StoppingFlag : 0) | (status.HasFullDisk ? FullDiskFlag : 0)
+            | (replicaPort != 0 ? ReplicaPortFlag : 0)));
         to.WriteUInt16((ushort)status.ClusterPort);
         (status.Sentinel ?? new SentinelInfo(0, 0)).Encode(to);
+        if (replicaPort != 0)
+            to.WriteUInt16((ushort)replicaPort);
         WritePartitions(to, status.CatchingUp);
         WritePartitions(to, status.LocallyInSync);
     }
@@ -60,6 +65,7 @@ internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Catchi
             return !from.Failed;
         int flags = from.ReadByte(), clusterPort = from.ReadUInt16();
         SentinelInfo? sentinel = SentinelInfo.Decode(ref from);
+        int replicaPort = (flags & ReplicaPortFlag) != 0 ? from.ReadUInt16() : 0;
         if (!TryReadPartitions(ref from, partitions, out ImmutableArray<bool> catchingUp)
             || !TryReadPartitions(ref from, partitions, out ImmutableArray<bool> locallyInSync))
             return false;
@@ -73,7 +79,7 @@ internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Catchi
             IsStopping = (flags & StoppingFlag) != 0,
             HasFullDisk = (flags & FullDiskFlag) != 0,
             ClusterPort = clusterPort,
-            Sentinel = sentinel,
+            Sentinel = sentinel is null ? null : sentinel with { ReplicaPort = replicaPort },
         };
         return true;
     }

@@ -345,7 +345,8 @@ public sealed class LinkHandshakeTests
         PeerGreeting later = Greeting(1, hasSecret: withSecret) with
         {
             NewestLevel = ClusterLevel.Newest + 1,
-            Sentinel = new SentinelInfo(26379, 1), // Later fields follow all of today's, including optional ones.
+            // Later fields follow all of today's, including optional ones.
+            Sentinel = new SentinelInfo(26379, 1) { ReplicaPort = 6479 },
             FailoverId = 5,
         };
         byte[] longer = Longer(later, added: 100);

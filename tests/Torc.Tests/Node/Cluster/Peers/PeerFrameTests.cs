@@ -122,13 +122,23 @@ public class PeerFrameTests
         PeerGreeting.TryDecode(writer.Written, out _).ShouldBe(greeting);
     }
 
-    [Fact]
-    public void A_greeting_carries_the_Sentinel_port()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(6479)]
+    public void A_greeting_and_a_relayed_status_carry_the_Sentinel_ports(int replicaPort)
     {
         using var writer = new ByteWriter();
-        var greeting = new PeerGreeting(3, 4711, 0xABCDEF, 9) { Sentinel = new SentinelInfo(26379, 1_800_000_000_000) };
+        var sentinel = new SentinelInfo(26379, 1_800_000_000_000) { ReplicaPort = replicaPort };
+        var greeting = new PeerGreeting(3, 4711, 0xABCDEF, 9) { Sentinel = sentinel };
         greeting.Encode(writer);
         PeerGreeting.TryDecode(writer.Written, out _).ShouldBe(greeting);
+
+        writer.Clear();
+        RelayedStatus.WriteGroup(writer, [3], new RelayedStatus(7, []) { Sentinel = sentinel });
+        var reader = new ByteReader(writer.Written);
+        RelayedStatus.TryReadGroup(ref reader, 8, out _, out RelayedStatus? status).ShouldBeTrue();
+        status!.Sentinel.ShouldBe(sentinel);
+        reader.Remaining.ShouldBe(0);
     }
 
     /// <summary>The first release with this protocol version sent such greetings.</summary>
