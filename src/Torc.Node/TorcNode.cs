@@ -106,6 +106,7 @@ public sealed class TorcNode
         Control = new ControlPlane(this, settings, identity.Self, identity.Map);
         Access = new AccessControl(this);
         Topology = new TopologyWatch(this);
+        MasterChanges = new MasterChanges(this);
         Broker = new Broker(this);
         HotKeys = new NodeHotKeys(this);
     }
@@ -183,6 +184,8 @@ public sealed class TorcNode
 
     /// <summary>The topology that is shown to cluster clients.</summary>
     internal TopologyWatch Topology { get; }
+
+    internal MasterChanges MasterChanges { get; }
 
     /// <summary>Caches which replicas this node uses for scatter-gather queries.</summary>
     internal TaskLayouts TaskLayouts { get; } = new();

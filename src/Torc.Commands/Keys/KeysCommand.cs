@@ -34,7 +34,8 @@ internal static class KeysCommand
         public override void Start(PlanContext context)
         {
             _pattern = new GlobPattern(context.Arguments[1]);
-            Begin(context, context.Partitions);
+            if (ListedSlots.Find(context) is { } slots)
+                Begin(context, slots.Partitions);
         }
 
         protected override ReadOnlySpan<byte> Pattern(PlanContext context) => context.Arguments[1] is [(byte)'*'] ? default : context.Arguments[1];

@@ -74,7 +74,9 @@ internal static class ScanCommand
     private static bool CheckOptions(Request request, ByteWriter reply)
     {
         ReadOnlySpan<byte> error = TryParse(request.Arguments, out Options options);
-        if (error.IsEmpty && !ScanCursor.TryDecode(options.Cursor, request.Session!.Node.PartitionCount, out _))
+        bool isSealed = request.Session!.IsClusterClient && !options.IsClusterScan; // checked when the plan starts
+        if (error.IsEmpty && !isSealed
+            && !ScanCursor.TryDecode(options.Cursor, request.Session.Node.PartitionCount, out _))
             error = "ERR invalid cursor: this version of Torc did not return it; restart the scan with cursor 0"u8;
         if (!error.IsEmpty)
             reply.Error(error);
@@ -134,6 +136,7 @@ internal static class ScanCommand
         private IReadOnlyList<ushort> _partitions = [];
         private PartitionSurvey? _survey;
         private KeyFilter _filter;
+        private ushort _seal;
         private int _index; // the position in _partitions at which to continue
         private ulong _hash; // the key hash at which to continue in that partition
         private int _windowSize = 1;
@@ -153,12 +156,20 @@ internal static class ScanCommand
             _filter = FilterOf(context.Arguments);
             _sendsPattern = context.Session.View.Map!.Level >= ClusterLevel.ScanPatterns
                 && ScanRequests.CanSend(options.Pattern) && !options.Pattern.SequenceEqual("*"u8);
-            _partitions = options.IsClusterScan ? context.Session.Node.AllPartitions : context.Partitions;
+            if ((options.IsClusterScan ? new(context.Session.Node.AllPartitions) : ListedSlots.Find(context))
+                is not { } slots)
+                return;
+            _partitions = slots.Partitions;
+            _seal = slots.CursorSeal;
             if (options.Slot is { } slot)
                 _partitions = [(ushort)context.Session.View.Map!.PartitionOf(slot)];
-            bool isKnown = ScanCursor.TryDecode(options.Cursor, context.Session.Node.PartitionCount, out ScanCursor from);
-            Check.That(isKnown);
-            // If this node is no longer the master of the cursor's partition, continue with the next partition.
+            if (!ScanCursor.TryDecode(options.Cursor, context.Session.Node.PartitionCount, out ScanCursor from, _seal))
+            {
+                context.Reply.LimitError("ERR invalid cursor: slots may have moved to another master since the scan "u8
+                    + "began; refresh your client's topology, and restart the scan on all masters"u8);
+                context.Finish();
+                return;
+            }
             while (_index < _partitions.Count && _partitions[_index] < from.Partition)
                 _index++;
             if (_index == _partitions.Count)
@@ -233,10 +244,11 @@ internal static class ScanCommand
             if (context.Finished)
                 return false;
             _window.Release();
+            int partitionCount = context.Session.Node.PartitionCount;
             if (_index == _partitions.Count)
                 Finish(context, 0);
             else if (_visited >= options.Count || _partitionsDone >= PartitionsPerCallMax)
-                Finish(context, new ScanCursor(_partitions[_index], _hash).Encode(context.Session.Node.PartitionCount));
+                Finish(context, new ScanCursor(_partitions[_index], _hash).Encode(partitionCount, _seal));
             return !context.Finished;
         }
 

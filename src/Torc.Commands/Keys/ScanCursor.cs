@@ -14,6 +14,10 @@ namespace Torc.Commands.Keys;
 /// <remarks>
 /// The checksum rejects numbers that are not valid cursors. Cursors of Torc's first version had a different layout, and
 /// resuming from such a cursor would skip keys. The dashboard shows the cursor divided by 2^53 as a scan's progress.
+/// <para>
+/// For a cluster client, the checksum is XORed with a seal that is derived from the masters of all slots. The cursor
+/// then becomes invalid when a slot moves, because the slot may now be behind the cursor of its new master.
+/// </para>
 /// </remarks>
 internal readonly record struct ScanCursor(int Partition, ulong Hash)
 {
@@ -21,12 +25,12 @@ internal readonly record struct ScanCursor(int Partition, ulong Hash)
     private const int CheckBits = 16;
 
     /// <summary>Decodes a cursor. Returns false if it is out of range or its checksum is wrong.</summary>
-    public static bool TryDecode(ulong cursor, int partitionCount, out ScanCursor position)
+    public static bool TryDecode(ulong cursor, int partitionCount, out ScanCursor position, ushort seal = 0)
     {
         ulong packed = cursor >> CheckBits;
         int hashBits = HashBits(partitionCount);
         position = new ScanCursor((int)(packed >> hashBits), packed << (64 - hashBits));
-        return cursor == 0 || (packed >> PositionBits == 0 && (ushort)cursor == Checksum(packed));
+        return cursor == 0 || (packed >> PositionBits == 0 && (ushort)cursor == (Checksum(packed) ^ seal));
     }
 
     /// <summary>Rounds a hash down to the nearest position that a cursor can encode.</summary>
@@ -36,11 +40,11 @@ internal readonly record struct ScanCursor(int Partition, ulong Hash)
         return hash >> dropped << dropped;
     }
 
-    public ulong Encode(int partitionCount)
+    public ulong Encode(int partitionCount, ushort seal = 0)
     {
         int hashBits = HashBits(partitionCount);
         ulong packed = (ulong)Partition << hashBits | Hash >> (64 - hashBits);
-        return packed << CheckBits | Checksum(packed);
+        return packed << CheckBits | (ushort)(Checksum(packed) ^ seal);
     }
 
     private static int HashBits(int partitionCount) => PositionBits - System.Numerics.BitOperations.Log2((uint)partitionCount);

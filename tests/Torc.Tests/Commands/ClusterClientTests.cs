@@ -127,6 +127,61 @@ public class ClusterClientTests
         Ask(cluster[2], "DBSIZE").Integer.ShouldBe(returned);
     }
 
+    [Fact]
+    public void A_scan_cannot_continue_with_other_masters_than_it_began_with()
+    {
+        LoopCluster cluster = ClusterInUse();
+        string cursor = Ask(cluster[0], "SCAN", "0", "COUNT", "5").Items[0].Text;
+        string wholeCluster = Ask(cluster[0], "CLUSTERSCAN", "0", "COUNT", "5").Items[0].Text;
+
+        cluster.Kill(2);
+        cluster.Elapse(SettleMs);
+
+        cluster[0].Call("SCAN", cursor).ShouldStartWith("-ERR invalid cursor: slots may have moved");
+        cluster[0].Call("CLUSTERSCAN", wholeCluster).ShouldStartWith("*2 ");
+        (Scan(cluster[0]).Count + Scan(cluster[1]).Count).ShouldBe(200);
+
+        cluster.RestartLinks(2);
+        cluster.Elapse(3 * SettleMs);
+
+        cluster[0].Call("SCAN", cursor).ShouldStartWith("*2 ", customMessage: "the masters are the same again");
+    }
+
+    /// <summary>Node 0 takes over slots of node 2 after the client has listed node 0's keys.</summary>
+    [Fact]
+    public void Keys_are_not_listed_just_after_masters_have_changed()
+    {
+        LoopCluster cluster = ClusterInUse();
+        cluster[0].Call("KEYS", "*").ShouldStartWith("*");
+
+        cluster.Kill(2);
+
+        cluster[1].Call("KEYS", "*").ShouldStartWith("-CLUSTERDOWN slots have just moved");
+        cluster.Elapse(1_000);
+        cluster[1].Call("SCAN", "0").ShouldStartWith("-CLUSTERDOWN slots have just moved");
+        cluster[1].Call("EVAL", "redis.call('SET', 'new', 'v') return redis.pcall('KEYS', '*')", "0")
+            .ShouldStartWith("-CLUSTERDOWN");
+        cluster[1].Call("CLUSTERSCAN", "0").ShouldStartWith("*2 ");
+
+        cluster.Elapse(SettleMs);
+
+        (Ask(cluster[0], "KEYS", "*").Items.Count + Ask(cluster[1], "KEYS", "*").Items.Count).ShouldBe(200);
+    }
+
+    [Fact]
+    public void Keys_are_listed_while_a_new_cluster_is_still_choosing_its_masters()
+    {
+        var cluster = new LoopCluster(3);
+        cluster[0].Reconnect(isClusterClient: true);
+        cluster[0].Call("KEYS", "*").ShouldBe("*0");
+        cluster.Elapse(1_000);
+
+        cluster.Kill(2);
+        cluster.Elapse(1_000);
+
+        cluster[0].Call("KEYS", "*").ShouldBe("*0");
+    }
+
     /// <summary>
     /// Node 0 is stopping and no longer presents itself as a master, but the other nodes do not know yet. No node
     /// therefore considers itself the master of node 0's slots.
@@ -341,6 +396,21 @@ public class ClusterClientTests
         cluster[0].Node.ClusterPorts.Set(2, 0); // 0 means no cluster port, as in Torc's first release
         cluster.Elapse(200);
         Ask(cluster[0], "CLUSTER", "NODES").Text.ShouldContain("127.0.0.1:6381@7003 master");
+    }
+
+    /// <summary>Returns three nodes with 200 keys, which have served cluster clients for a while.</summary>
+    private static LoopCluster ClusterInUse()
+    {
+        var cluster = new LoopCluster(3);
+        for (int i = 0; i < 200; i++)
+            cluster[0].Call("SET", $"key:{i}", "v");
+        for (int node = 0; node < 3; node++)
+        {
+            cluster[node].Reconnect(isClusterClient: true);
+            cluster[node].Call("DBSIZE");
+        }
+        cluster.Elapse(3 * SettleMs);
+        return cluster;
     }
 
     private static List<string> Scan(LoopNode node)

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Routing;
@@ -54,6 +55,7 @@ internal sealed class ClientTopology
             .Where(partition => masters[partition] == self)
             .Select(static partition => (ushort)partition)];
         Ranges = [.. FindRanges()];
+        MastersHash = StableHash.Hash64(MemoryMarshal.AsBytes(masters.AsSpan()));
     }
 
     public ClusterMap Map { get; }
@@ -62,6 +64,9 @@ internal sealed class ClientTopology
     public IReadOnlyList<ListedNode> Nodes { get; }
 
     public IReadOnlyList<SlotRange> Ranges { get; }
+
+    /// <summary>Identifies the assignment of all slots to masters. Nodes that agree have the same hash.</summary>
+    public ulong MastersHash { get; }
 
     /// <summary>The partitions of which this node is the master, in ascending order.</summary>
     public IReadOnlyList<ushort> OwnPartitions { get; }

@@ -15,6 +15,8 @@ internal sealed class TopologyWatch(TorcNode node)
 
     private volatile CachedTopology? _cached; // immutable; if two threads rebuild it at once, either result is valid
 
+    public bool IsInUse => _cached is not null;
+
     /// <summary>Returns the current topology, or null until the cluster is formed.</summary>
     public ClientTopology? GetCurrent(Instant now)
     {

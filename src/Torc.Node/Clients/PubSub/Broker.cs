@@ -199,6 +199,7 @@ public sealed class Broker
     /// <summary>To be called every <see cref="NodeOptions.TickIntervalMs"/>.</summary>
     public void Tick()
     {
+        _node.MasterChanges.Tick(Now);
         _moves.Tick();
         _tracker.Tick();
     }
