@@ -14,6 +14,9 @@ internal enum RestoreMode
 
     /// <summary>The backup is checked for damage, without contacting a cluster.</summary>
     VerifyBackup,
+
+    /// <summary>The backup is written to an export file, without contacting a cluster.</summary>
+    Export,
 }
 
 /// <summary>The options of <c>torc restore</c>.</summary>

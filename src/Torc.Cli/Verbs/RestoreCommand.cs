@@ -1,7 +1,10 @@
 using System.CommandLine;
 using Torc.Cli.Client;
+using Torc.Cli.Migration;
+using Torc.Cli.Migration.Text;
 using Torc.Cli.Restore;
 using Torc.Cli.Terminal;
+using Torc.Commands.Migration;
 using Torc.Platform.Encryption;
 using Torc.Platform.Settings;
 using Torc.Services.Backups.Destinations;
@@ -20,6 +23,7 @@ internal sealed class RestoreCommand
         "torc restore /mnt/backups --node db1:6379        restore into an empty cluster",
         "torc restore /mnt/backups --point-in-time 2026-12-26T06:00:00Z --replace",
         "torc restore s3://bucket/torc --db 0 --into 9",
+        "torc restore /mnt/backups --export dump.rdb      write a snapshot that Redis can load",
     ];
 
     private readonly Argument<string?> _destination = new("destination")
@@ -53,7 +57,8 @@ internal sealed class RestoreCommand
         "How often to repeat a request to S3 after a transient failure, with growing pauses. "
             + $"Default: {RetryPolicy.ForRestore.RetriesMax}, which takes about a minute.");
     private readonly Option<bool> _replace = VerbOptions.Switch("--replace",
-        "First delete the data in the cluster, or with --db in the target database.");
+        "First delete the data in the cluster, or with --db in the target database. With --export, overwrite the "
+        + "file.");
     private readonly Option<bool> _users = VerbOptions.Switch("--users",
         "Also restore the users, with their passwords and permissions.");
     private readonly Option<bool> _acceptLoss = VerbOptions.Switch("--accept-loss",
@@ -63,6 +68,10 @@ internal sealed class RestoreCommand
         "Only compare every replica of the cluster with the backup.");
     private readonly Option<bool> _verify = VerbOptions.Switch("--verify",
         "Only read every value of the backup. This needs no running cluster.");
+    private readonly Option<string> _export = VerbOptions.Text("--export", "FILE",
+        "Write the backup to a new .rdb, .csv or .jsonl file instead. This needs no running cluster.");
+    private readonly Option<string> _format = VerbOptions.Text("--format", FileFormats.Names,
+        "With --export: the file's format, as in torc export. Default: chosen by the extension.");
 
     internal static Command Make() => new RestoreCommand().Describe();
 
@@ -72,7 +81,7 @@ internal sealed class RestoreCommand
             "Restore a backup, or a point in time from the archive, into a running cluster, and verify the result.")
         {
             _destination, _node, _backup, _pointInTime, _cluster, _keyspace, _into, _replace, _users, _acceptLoss, _plan, _check, _verify, _work,
-            _retries,
+            _retries, _export, _format,
         };
         var access = new AccessOptions(command);
         var settings = new SettingOptions(command, [.. SettingTable.All.Except(
@@ -90,24 +99,35 @@ internal sealed class RestoreCommand
         WorkDirectory? work = null;
         try
         {
+            ExportFile? export = parsed.GetValue(_export) is { } path
+                ? new ExportFile(path, parsed.GetValue(_format), request.ReplacesExistingData)
+                : null;
             using var status = new StatusLine();
             using IBackupDestination destination =
                 BackupDestination.Open(settings, RetriesOf(parsed, status), parsed.GetValue(_destination));
-            using RestoreTarget? target = request.Mode == RestoreMode.VerifyBackup ? null : new RestoreTarget(parsed.GetValue(_node)!, access.Read(parsed));
+            using RestoreTarget? target = request.Mode is RestoreMode.VerifyBackup or RestoreMode.Export
+                ? null
+                : new RestoreTarget(parsed.GetValue(_node)!, access.Read(parsed));
             ChosenBackup chosen = await choice.Find(destination, cancelled);
 
             // Verification checks the files at the destination, so it must not reuse the download of an earlier
             // restore.
-            string purpose = target is null ? $"verify {chosen.Name}" : "restore";
+            string purpose = export is not null ? "export" : target is null ? $"verify {chosen.Name}" : "restore";
             work = WorkDirectory.Open(parsed.GetValue(_work), $"{destination.Address} {chosen.Folder.Cluster} {purpose}");
             using BackupContent content = await BackupContent.Open(chosen.Folder, chosen.Point, keys, work);
             var plan = new RestorePlan(request, chosen, content);
+            if (export is not null)
+            {
+                new BackupExport(plan, cancelled).WriteTo(export);
+                return ExitCode.Done;
+            }
             bool isDone = target is null ? plan.Verify(cancelled) : await new RestoreRun(plan, target, cancelled).Run();
             if (request.Mode is RestoreMode.Plan or RestoreMode.CompareWithCluster && work.HasEarlierCopy)
                 work.TryKeep();
             return isDone ? ExitCode.Done : ExitCode.Failed;
         }
-        catch (Exception error) when (error is RestoreException or BackupException or RefusedException or IOException or OperationCanceledException)
+        catch (Exception error) when (error is RestoreException or BackupException or RefusedException or IOException
+            or OperationCanceledException or MigrationException or UnauthorizedAccessException)
         {
             Console.Error.WriteLine($"torc: {(error is OperationCanceledException ? "interrupted" : error.Message.TrimEnd('.'))}.");
             bool resumes = error is RestoreException { IsResumable: true } or IOException or OperationCanceledException;
@@ -149,6 +169,14 @@ internal sealed class RestoreCommand
         (byte? from, byte? into) = (VerbOptions.Database(parsed, _keyspace), VerbOptions.Database(parsed, _into));
         if (modes.Length > 1)
             throw new SettingException($"{modes[0].Option.Name} and {modes[1].Option.Name} cannot be used together.");
+        bool isExport = parsed.GetValue(_export) is not null;
+        if (isExport && (modes.Length > 0 || parsed.GetValue(_users)))
+        {
+            throw new SettingException(
+                $"--export and {(modes.Length > 0 ? modes[0].Option.Name : _users.Name)} cannot be used together.");
+        }
+        if (!isExport && parsed.GetValue(_format) is not null)
+            throw new SettingException("--format requires --export, which names the file to write.");
         if (from is null && into is not null)
             throw new SettingException("--into requires --db, which selects the database to restore.");
         if (from is not null && parsed.GetValue(_users))
@@ -156,7 +184,7 @@ internal sealed class RestoreCommand
                 "--users cannot be combined with --db, because users belong to the whole cluster.");
         return new RestoreOptions
         {
-            Mode = modes.FirstOrDefault().Mode,
+            Mode = isExport ? RestoreMode.Export : modes.FirstOrDefault().Mode,
             OnlyKeyspace = from is { } only ? (only, into ?? only) : null,
             ReplacesExistingData = parsed.GetValue(_replace),
             WithUsers = parsed.GetValue(_users),

@@ -15,6 +15,11 @@ public interface IExportWriter : IDisposable
     /// <param name="rest">The other pieces.</param>
     bool TryWriteInPieces(int database, SavedValue start, IEnumerable<ReadOnlyMemory<byte>> rest) => false;
 
+    /// <summary>
+    /// Takes back the key whose <see cref="TryWriteInPieces"/> has failed. Returns false if that is impossible.
+    /// </summary>
+    bool TryDiscardPieces() => false;
+
     /// <summary>Returns false if the format cannot hold function libraries.</summary>
     bool TryWriteFunction(ReadOnlySpan<byte> code);
 

@@ -24,17 +24,22 @@ public sealed class RdbWriter : IExportWriter
     private const ushort Redis7Version = 10;
 
     private readonly Action<ReadOnlyMemory<byte>> _output;
+    private readonly Action<long>? _truncate;
     private readonly bool _isForValkey;
     private readonly ByteWriter _pending = new(), _value = new();
     private readonly SortedDictionary<string, long> _requirements = new(StringComparer.Ordinal);
     private ulong _checksum;
     private int _database = -1;
+    private long _flushedBytes;
+    private (long Bytes, ulong Checksum, int Database) _beforePieces;
 
     /// <param name="output">Receives the file in pieces.</param>
     /// <param name="isForValkey">Writes the format of Valkey 9, whose field TTLs differ from those of Redis.</param>
-    public RdbWriter(Action<ReadOnlyMemory<byte>> output, bool isForValkey)
+    /// <param name="truncate">Shortens the output to a length. Null if the output is sent at once.</param>
+    public RdbWriter(Action<ReadOnlyMemory<byte>> output, bool isForValkey, Action<long>? truncate = null)
     {
         _output = output;
+        _truncate = truncate;
         _isForValkey = isForValkey;
         _pending.Write(isForValkey ? "VALKEY080"u8 : "REDIS0010"u8);
     }
@@ -62,6 +67,9 @@ public sealed class RdbWriter : IExportWriter
         RowKind kind = start.Head.Kind;
         if (DataTypes.Find(kind) is not CollectionType type || start.Head.HasFieldExpiries(start.Bytes))
             return false;
+        if (_truncate is not null)
+            Flush();
+        _beforePieces = (_flushedBytes, _checksum, _database);
         ReadOnlySpan<byte> first = start.Bytes;
         Varint.TryRead(ref first, out ulong header);
         BeginKey(database, start.Head);
@@ -75,6 +83,16 @@ public sealed class RdbWriter : IExportWriter
             unwritten.RemoveRange(0, WriteElements(kind, CollectionsMarshal.AsSpan(unwritten)));
         }
         Check.That(unwritten.Count == 0);
+        return true;
+    }
+
+    public bool TryDiscardPieces()
+    {
+        if (_truncate is null)
+            return false;
+        _pending.Clear();
+        (_flushedBytes, _checksum, _database) = _beforePieces;
+        _truncate(_flushedBytes);
         return true;
     }
 
@@ -176,6 +194,7 @@ public sealed class RdbWriter : IExportWriter
     {
         _checksum = DumpChecksum.Of(_pending.Written, _checksum);
         _output(_pending.WrittenMemory);
+        _flushedBytes += _pending.Length;
         _pending.Clear();
     }
 }

@@ -20,10 +20,18 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
 
     private const int AttemptsMax = 5;
 
+    private const string ChangedAdvice =
+        "Stop writing to it and try again, or export a backup with torc restore --export";
+
     private readonly ReadLimits _limits = limits ?? ReadLimits.ForCommandLine;
 
-    /// <summary>Consumes a long value piece by piece, as <see cref="IExportWriter.TryWriteInPieces"/> does.</summary>
-    internal delegate bool PieceConsumer(int database, SavedValue start, IEnumerable<ReadOnlyMemory<byte>> rest);
+    /// <summary>Consumes a long value piece by piece. <see cref="IExportWriter"/> describes the methods.</summary>
+    internal interface IPieceConsumer
+    {
+        bool TryWriteInPieces(int database, SavedValue start, IEnumerable<ReadOnlyMemory<byte>> rest);
+
+        bool TryDiscardPieces();
+    }
 
     internal static IEnumerable<int> Databases => Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax);
 
@@ -45,7 +53,7 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
     }
 
     /// <summary>Returns each key's value, or null if the key does not exist or the consumer has taken it.</summary>
-    internal IEnumerable<SavedValue?> Read(int database, IEnumerable<byte[]> keys, PieceConsumer? consumer = null)
+    internal IEnumerable<SavedValue?> Read(int database, IEnumerable<byte[]> keys, IPieceConsumer? consumer = null)
     {
         foreach (byte[][] chunk in keys.Chunk(BatchKeys))
         {
@@ -84,7 +92,7 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
         return count > 0 ? count : FeedDefinition.StreamsMax;
     }
 
-    private SavedValue? ReadLong(int database, byte[] key, Piece? first, PieceConsumer? consumer)
+    private SavedValue? ReadLong(int database, byte[] key, Piece? first, IPieceConsumer? consumer)
     {
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
@@ -93,17 +101,27 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
             if (first is null)
                 return null;
             var start = new SavedValue(key, first.Head, first.Bytes.ToArray());
-            if (first.Total > _limits.SingleReadBytesMax && consumer?.Invoke(database, start, Stream(first)) == true)
-                return null;
+            try
+            {
+                if (first.Total > _limits.SingleReadBytesMax
+                    && consumer?.TryWriteInPieces(database, start, Stream(first)) == true)
+                    return null;
+            }
+            catch (ValueChangedException)
+            {
+                if (consumer!.TryDiscardPieces())
+                    continue;
+                throw new MigrationException($"{KeyText.Of(key, database)} is too large to be read at once, and "
+                    + $"changed while it was being read. {ChangedAdvice}");
+            }
             if (Join(database, start, first) is { } value)
                 return value;
         }
         throw new MigrationException($"{KeyText.Of(key, database)} is too large to be read at once, and changed "
-            + $"during each of {AttemptsMax} attempts to read it. Stop writing to it, and try again");
+            + $"during each of {AttemptsMax} attempts to read it. {ChangedAdvice}");
 
-        IEnumerable<ReadOnlyMemory<byte>> Stream(Piece start) => RemainingPieces(database, key, start).Select(piece =>
-            piece?.Bytes ?? throw new MigrationException($"{KeyText.Of(key, database)} is too large to be read at "
-                + "once, and changed while it was being read. Stop writing to it, and try again"));
+        IEnumerable<ReadOnlyMemory<byte>> Stream(Piece start) => RemainingPieces(database, key, start)
+            .Select(static piece => piece?.Bytes ?? throw new ValueChangedException());
     }
 
     /// <summary>Assembles a value from its pieces. Returns null if the key changes during the read.</summary>
@@ -111,12 +129,7 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
     {
         if (first.Total == start.Bytes.Length)
             return start;
-        if (first.Total > _limits.AssembledBytesMax && ValueTrees.Supports(start.Head.Kind, start.Bytes))
-        {
-            throw new MigrationException($"{KeyText.Of(start.Key, database)} has {first.Total} bytes, but this "
-                + $"operation needs the whole {RdbValues.TypeName(start.Head.Kind)} in memory, and its limit is "
-                + $"{_limits.AssembledBytesMax} bytes. Copy the key in ranges or with a scan command, or use a backup");
-        }
+        _limits.CheckAssembled(database, start, first.Total);
         byte[] bytes = new byte[first.Total];
         int filled = 0;
         foreach (Piece? piece in RemainingPieces(database, start.Key, first).Prepend(first))
@@ -143,6 +156,8 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
 
     private Piece? ReadPiece(int database, byte[] key, long offset, int count) =>
         Piece.Of(cluster.CallOrThrow(database, "TORC.READ", key, offset, count));
+
+    private sealed class ValueChangedException : Exception;
 
     /// <summary>
     /// A TORC.READ reply: the value's type and expiry, its version, its total length, and a range of its bytes.

@@ -1,3 +1,7 @@
+using Torc.Commands.Migration;
+using Torc.Commands.Restore;
+using Torc.Commands.Restore.Reading;
+
 namespace Torc.Services.Migration;
 
 /// <summary>How a <see cref="ClusterReader"/> reads long values.</summary>
@@ -10,4 +14,15 @@ internal sealed record ReadLimits(int AssembledBytesMax, int SingleReadBytesMax 
 
     /// <summary>The lower limits for SYNC and MIGRATE, which use the node's memory.</summary>
     internal static ReadLimits ForNode { get; } = new(AssembledBytesMax: 128 << 20);
+
+    /// <summary>Throws if the value that begins with <paramref name="start"/> is too long to assemble.</summary>
+    internal void CheckAssembled(int database, SavedValue start, long length)
+    {
+        if (length > AssembledBytesMax && ValueTrees.Supports(start.Head.Kind, start.Bytes))
+        {
+            throw new MigrationException($"{KeyText.Of(start.Key, database)} has {length} bytes, but this "
+                + $"operation needs the whole {RdbValues.TypeName(start.Head.Kind)} in memory, and its limit is "
+                + $"{AssembledBytesMax} bytes. Copy the key in ranges or with a scan command, or use a backup");
+        }
+    }
 }

@@ -92,7 +92,8 @@ internal sealed partial class TransferRunner(
         using var writer = new RdbWriter(Send, isForValkey: false);
         try
         {
-            new Exporter(cluster, static _ => { }, ReadLimits.ForNode).Run(writer, ClusterReader.Databases);
+            new Exporter(writer).WriteCluster(cluster, ClusterReader.Databases, static _ => { }, ReadLimits.ForNode);
+            writer.Finish();
             reply.Write(mark);
         }
         catch (Exception error) when (hasBegun)

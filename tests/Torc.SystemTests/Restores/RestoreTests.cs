@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Torc.Protocols.Resp;
 using Torc.SystemTests.Harness;
+using Torc.SystemTests.Migration;
 using Torc.SystemTests.Pages;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;
@@ -36,6 +37,24 @@ public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<Backe
         client.Text("GET", "user:7").ShouldBe("changed");
         client.Call("SELECT", "9");
         (client.Text("DBSIZE"), client.Text("GET", "other")).ShouldBe(("1", "3"));
+    }
+
+    [SystemFact]
+    public void An_exported_backup_has_the_same_contents_as_its_restored_cluster()
+    {
+        using var folder = new TemporaryDirectory();
+        TorcNode node = backedUp.ResetTarget();
+        backedUp.Restore.RunVerified(node);
+        using RespClient client = node.Connect();
+
+        foreach (string name in (string[])["snapshot.rdb", "snapshot.jsonl"])
+        {
+            string file = folder.Sub(name);
+            backedUp.Restore.Run(node, 0, "--export", file).ShouldContain("Exported 1,021 keys");
+            backedUp.Restore.Run(node, 1, "--export", file).ShouldContain("Add --replace");
+            Transfer.Run(node, 0, "import", file, "--verify").ShouldContain("1,021");
+            client.Text("FUNCTION", "FLUSH").ShouldBe("OK"); // Only an RDB file has functions.
+        }
     }
 
     [SystemFact]

@@ -245,6 +245,52 @@ public sealed class PagedRestoreTests
         Export(source, tiny).ShouldBe(Export(source, ReadLimits.ForCommandLine));
     }
 
+    [Theory]
+    [InlineData(true, 4, null)]
+    [InlineData(true, 5, "changed during each of 5 attempts")]
+    [InlineData(false, 1, "changed while it was being read")]
+    public void A_large_value_that_changes_is_exported_again_if_the_output_can_be_truncated(
+        bool canTruncate, int changes, string? error)
+    {
+        LoopCluster source = Source();
+        source.Do("DEL hash set sorted stream series");
+        for (int i = 0; i < 100; i++)
+            source.Do("RPUSH list" + string.Concat(Enumerable.Repeat(" " + new string('x', 100), 40)));
+        var tiny = new ReadLimits(AssembledBytesMax: 1_000, SingleReadBytesMax: 500, PieceBytes: 10_000);
+        var channel = new Channel(source)
+        {
+            BeforeCall = commands =>
+            {
+                // At this offset, a part of the value is already in the file.
+                if (commands.Contains("\r\n300000\r\n", StringComparison.Ordinal) && changes-- > 0)
+                    source.Do("RPUSH list another");
+            },
+        };
+
+        if (error is null)
+            Export(channel, tiny, canTruncate).ShouldBe(Export(source, ReadLimits.ForCommandLine));
+        else
+            Should.Throw<MigrationException>(() => Export(channel, tiny, canTruncate)).Message.ShouldContain(error);
+        changes.ShouldBeLessThanOrEqualTo(0);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1 << 20)]
+    public void A_backup_is_exported_like_its_cluster(int flatBytesMax)
+    {
+        LoopCluster source = Source();
+
+        string file = Export(canTruncate: true, exporter =>
+        {
+            foreach (SavedValue value in ValuesOf(source, flatBytesMax))
+                exporter.WriteKey(0, value);
+        });
+
+        file.ShouldStartWith($"{Keys.Length} keys");
+        file.ShouldBe(Export(source, ReadLimits.ForCommandLine));
+    }
+
     private static LoopCluster Cluster(
         int nodes, PagingOptions? paging = null, byte levelMax = ClusterLevel.Newest) => new(
         nodes, partitions: 1, shards: 1, levelMax: levelMax,
@@ -333,20 +379,30 @@ public sealed class PagedRestoreTests
             .First(static reply => reply.IsError || reply.Integer != 0);
     }
 
-    private static string Export(LoopCluster cluster, ReadLimits limits)
+    private static string Export(LoopCluster cluster, ReadLimits limits) =>
+        Export(new Channel(cluster), limits, canTruncate: false);
+
+    private static string Export(Channel channel, ReadLimits limits, bool canTruncate) =>
+        Export(canTruncate, exporter => exporter.WriteCluster(channel, [0], static _ => { }, limits));
+
+    private static string Export(bool canTruncate, Action<Exporter> export)
     {
-        var file = new StringBuilder();
+        using var file = new MemoryStream();
         using var writer =
-            new RdbWriter(bytes => file.Append(Encoding.Latin1.GetString(bytes.Span)), isForValkey: false);
-        var exporter = new Exporter(new Channel(cluster), static _ => { }, limits);
-        exporter.Run(writer, [0]);
-        return $"{exporter.Keys} keys: {file}";
+            new RdbWriter(bytes => file.Write(bytes.Span), isForValkey: false, canTruncate ? file.SetLength : null);
+        var exporter = new Exporter(writer);
+        export(exporter);
+        writer.Finish();
+        return $"{exporter.Keys} keys: {Encoding.Latin1.GetString(file.ToArray())}";
     }
 
     private sealed class Channel(LoopCluster cluster) : ICommandChannel
     {
+        public Action<string>? BeforeCall { get; init; }
+
         public RespValue[] Call(CommandBatch batch)
         {
+            BeforeCall?.Invoke(Encoding.Latin1.GetString(batch.Bytes));
             cluster[0].Receive(batch.Bytes);
             cluster.Run();
             for (int step = 0; step < 10_000 && !cluster[0].IsIdle; step++)
