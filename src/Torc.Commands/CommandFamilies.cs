@@ -86,6 +86,7 @@ public static class CommandFamilies
         .. DigestCommands.Specs,
         .. SiblingCommands.Specs,
         ConflictsPlan.Spec,
+        LostValuePlan.Spec,
         .. ItemCommands.Specs,
         .. LongestCommonSubsequence.Specs,
         .. BitCommands.Specs,

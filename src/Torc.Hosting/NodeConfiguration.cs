@@ -32,6 +32,7 @@ internal static class NodeConfiguration
         HintBytesPerTargetMax = settings.Get(SettingTable.HintBytesMax),
         HintLifetimeMs = settings.Get(SettingTable.HintLifetimeMinutes) * 60_000L,
         RepairBytesPerSecondMax = settings.Get(SettingTable.RepairBytesPerSecondMax),
+        ConflictRetentionMs = settings.Get(SettingTable.ConflictRetentionHours) * 3_600_000L,
         TombstoneAgeMs = settings.Get(SettingTable.TombstoneAgeMinutes) * 60_000L,
         AbsentNodes = settings.Get(SettingTable.TombstoneAbsentNodes) switch
         {

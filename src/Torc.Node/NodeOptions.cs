@@ -223,6 +223,9 @@ public sealed record NodeOptions
     /// </summary>
     public long HintLifetimeMs { get; init; } = 3 * 3_600_000;
 
+    /// <summary>How long a lost write of an active-active database stays listed, with its value.</summary>
+    public long ConflictRetentionMs { get; init; } = 7 * 24 * 3_600_000;
+
     /// <summary>The most hints that one shard has in flight to their replicas.</summary>
     public int HintReplaysMax { get; init; } = 64;
 

@@ -64,7 +64,7 @@ internal static class ConflictsCommand
                 Screen.FormatCount(key["lost-writes"]!.Integer), written.ToString("u", CultureInfo.InvariantCulture));
         }
         if (table.Rows.Count == 0)
-            Screen.Console.WriteLine("No node has recorded a conflict since it started.");
+            Screen.Console.WriteLine("No node has recorded a conflict within conflict-retention-hours.");
         else
             Screen.WriteFullWidth(table);
         if (answer["more"]!.Integer == 1)

@@ -285,6 +285,9 @@ public static class ClusterLevel
     /// <summary>From this level on an active-active database merges a change of a TTL with other writes.</summary>
     public const byte MergedExpiryChanges = 10;
 
+    /// <summary>From this level on nodes store their conflicts, and can be asked for a lost value.</summary>
+    public const byte StoredConflicts = 10;
+
     /// <summary>From this level on a replica can be asked whether it has ever stored a plain write.</summary>
     public const byte RememberedWrites = 10;
 

@@ -33,6 +33,9 @@ public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, Consistenc
     /// <summary>Holds the tree nodes of paged values, in the partition of their key.</summary>
     public const byte TreeNodesId = 251;
 
+    /// <summary>Holds the lost writes of active-active databases. It is local to this node.</summary>
+    public const byte ConflictsId = 250;
+
     /// <summary>Holds the hints that this node keeps for replicas that are down. It is local to this node.</summary>
     public const byte HintsId = 253;
 

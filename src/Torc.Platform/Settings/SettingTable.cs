@@ -211,6 +211,13 @@ public static class SettingTable
         with
     { IsRuntimeMutable = true };
 
+    public static readonly Setting<int> ConflictRetentionHours = Number(StorageGroup, "conflict-retention-hours", 168,
+        0, 100_000, " hours",
+        "How long this node keeps the keys and values of the writes that were lost in an active-active database. 0 "
+        + "empties the list.")
+        with
+    { IsRuntimeMutable = true };
+
     public static readonly Setting<int> TombstoneAgeMinutes = Number(StorageGroup, "tombstone-age-minutes", 10, 0,
         1_000_000, " minutes; 0: never",
         "The longest time that a partition waits before it collects its tombstones. Large amounts are collected "
@@ -396,7 +403,7 @@ public static class SettingTable
         ReadConsistency, WriteConsistency, DefaultPipelineOrder, ReadTimeoutMs, WriteTimeoutMs,
         SpeculativeRetryMs, SloppyQuorum, HintBytesMax, HintLifetimeMinutes, RepairBytesPerSecondMax,
         Data, Durability, Storage, Shards, SegmentBytes, ResidentBytesMax, CompactionLivePercentMax, UnflushedBytesMax, TombstoneAgeMinutes,
-        TombstoneAbsentNodes,
+        TombstoneAbsentNodes, ConflictRetentionHours,
         EncryptionSettings.KeyFile, EncryptionSettings.KeyCommand,
         CacheSettings.MaxMemory, CacheSettings.Scope, CacheSettings.Policy,
         .. SearchSettings.All,

@@ -36,6 +36,11 @@ public sealed class ConflictReportTests
         Wait.UntilHolds(() => Call(cluster[1], "STRLEN", "long").ShouldBe($"{LongBytes}"));
         Run(cluster[1], "conflicts").ShouldSucceed().Output.ShouldMatch("\"user:1\" +0 +dc1 +1 ");
         cluster[0].Get("/metrics").ShouldContain("\ntorc_conflict_lost_writes_total 1\n");
+        Call(cluster[0], "SET", "syncs-the-log", "1").ShouldBe("OK");
+        cluster[0].Kill();
+        cluster[0].Restart();
+        Wait.UntilHolds(() => Run(cluster[1], "conflicts").ShouldSucceed().Output.ShouldContain("\"user:1\""));
+        Call(cluster[1], "TORC.LOSTVALUE", "user:1").ShouldNotBeNull().ShouldContain("ada");
 
         cluster[0].Await(cluster[0].Backup("TAKE").Text);
         using TorcCluster target = StartSites();

@@ -37,6 +37,8 @@ public sealed class ActiveActiveSiteTests(ITestOutputHelper output)
             Wait.UntilHolds(() => ReadLocalReplica(node, "user:1").ShouldBe(["city", "paris"]), SiteCluster.WaitTimeout);
         terminal.Verify(Guide, "redis-cli -p 6379 hgetall");
         terminal.Verify(Guide, "torc conflicts", until: "user:1");
+        terminal.Verify(Guide, "redis-cli -D");
+        terminal.Verify(Guide, "redis-cli hgetall");
 
         foreach (Site lost in cluster.Sites)
         {

@@ -67,7 +67,8 @@ public class FrozenNumbersTests
         [
             "1 Compute", "2 ComputeWithDigests", "3 DigestsOnly", "4 MerkleRoots", "5 List", "6 Repair",
             "7 ConfirmReplicaSets", "8 Cancel",
-            "9 Pause", "10 HotKeys", "11 SurveyKeys", "12 SurveyRecords", "13 Conflicts", "14 CheckReplica"
+            "9 Pause", "10 HotKeys", "11 SurveyKeys", "12 SurveyRecords", "13 Conflicts", "14 CheckReplica",
+            "15 LostValue",
         ]);
         Enum.GetValues<GatherStatus>().Select(status => $"{(byte)status} {status}").ShouldBe(["1 Done", "2 Refused", "3 Failed", "4 Misdirected"]);
     }
@@ -80,6 +81,7 @@ public class FrozenNumbersTests
     public void Internal_keyspaces_keep_their_numbers()
     {
         KeyspaceSettings.UserKeyspacesMax.ShouldBe(16);
+        KeyspaceSettings.ConflictsId.ShouldBe((byte)250);
         KeyspaceSettings.TreeNodesId.ShouldBe((byte)251);
         KeyspaceSettings.ChunksId.ShouldBe((byte)252);
         KeyspaceSettings.HintsId.ShouldBe((byte)253);

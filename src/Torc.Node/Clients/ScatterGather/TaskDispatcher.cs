@@ -48,6 +48,8 @@ internal sealed class TaskDispatcher(Shard shard)
             ListHotKeys(request, (byte)task.Argument);
         else if (task.Purpose == TaskPurpose.Conflicts)
             ListConflicts(request, int.CreateSaturating(task.Argument));
+        else if (task.Purpose == TaskPurpose.LostValue)
+            SendLostValue(request, task.Argument);
         // The remaining kinds of task read rows, so they wait for the locks of transactions that are being committed.
         else if (shard.Commits.Parts.MustWaitForLocks(partition: null))
             shard.Commits.Parts.WaitForLocks(partition: null, new WaitingScan(shard.For.Commits, request));
@@ -79,6 +81,17 @@ internal sealed class TaskDispatcher(Shard shard)
     {
         ConflictLog[] logs = [.. shard.Node.Shards.Select(static each => each.Conflicts.Log)];
         ConflictListing.Of(logs, count).Write(shard.Replies.Begin(request));
+        shard.Replies.End(request);
+    }
+
+    private void SendLostValue(Request request, ulong id)
+    {
+        Conflict? conflict = shard.Node.Shards.Select(each => each.Conflicts.Log.Find(id)).OfType<Conflict>()
+            .FirstOrDefault();
+        using var answer = new ByteWriter();
+        answer.WriteUInt64(conflict?.LastStamp ?? 0);
+        answer.Write(conflict?.Value);
+        shard.Replies.Begin(request).Bulk(answer.Written);
         shard.Replies.End(request);
     }
 

@@ -59,6 +59,12 @@ public enum TaskPurpose : byte
 
     /// <summary>Describe some rows of this replica, or pull them from another (<see cref="ReplicaCheck"/>).</summary>
     CheckReplica = 14,
+
+    /// <summary>
+    /// Return the timestamp of a key's last lost write as a u64, which is 0 if there is none, and then its
+    /// <see cref="Replication.ActiveActive.LostValue"/>. <see cref="TaskRequest.Argument"/> is the conflict's ID.
+    /// </summary>
+    LostValue = 15,
 }
 
 /// <summary>
@@ -128,7 +134,7 @@ internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, us
             Keys = from.TakeRest().ToArray(),
         };
         return !from.Failed
-            && task is { Purpose: >= TaskPurpose.Compute and <= TaskPurpose.CheckReplica, MsLeft: >= 0 }
+            && task is { Purpose: >= TaskPurpose.Compute and <= TaskPurpose.LostValue, MsLeft: >= 0 }
             && !task.Partitions.AsSpan().ContainsAnyExceptInRange((ushort)0, (ushort)(partitionCount - 1));
     }
 

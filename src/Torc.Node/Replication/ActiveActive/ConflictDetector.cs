@@ -10,7 +10,8 @@ namespace Torc.Node.Replication.ActiveActive;
 /// <summary>Writes of this data center that a newer row lacks. The default value means none.</summary>
 /// <param name="Count">The number of writes.</param>
 /// <param name="LastStamp">The timestamp of the last of them.</param>
-internal readonly record struct LostWrites(int Count, ulong LastStamp);
+/// <param name="Value">The encoded <see cref="LostValue"/> that they resulted in.</param>
+internal readonly record struct LostWrites(int Count, ulong LastStamp, byte[]? Value = null);
 
 /// <summary>
 /// Maintains the <see cref="Lineage"/> of the rows in active-active databases (which writes of each site, or data
@@ -24,7 +25,7 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
 {
     private readonly Lineage _older = new(), _newer = new();
 
-    public ConflictLog Log { get; } = new(shard.Identity.ShardCount);
+    public ConflictLog Log { get; } = new(shard);
 
     private uint OwnSite => SiteOf(shard.View.Self);
 
@@ -74,8 +75,14 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
         _newer.WriteTo(requestIds);
     }
 
-    /// <summary>Compares a row with the one that is about to replace it.</summary>
-    public LostWrites FindLostWrites(in RowView older, in RowView newer)
+    /// <summary>Compares a row with the one that is about to replace it, and copies its value if it loses.</summary>
+    public LostWrites FindLostWrites(in RecordKey key, in RowView older, in RowView newer)
+    {
+        LostWrites lost = CountLostWrites(older, newer);
+        return lost.Count > 0 ? lost with { Value = LostValue.Copy(key.Key, older, Log.OneValueBytesMax) } : default;
+    }
+
+    private LostWrites CountLostWrites(in RowView older, in RowView newer)
     {
         // A tombstone without request IDs comes from expiry, eviction or a flush, and not from a competing write.
         if (older.IsAbsent || older.BaseVersion >= newer.BaseVersion || (newer.IsDeleted && !newer.HasRequestIds))
@@ -115,7 +122,7 @@ internal sealed class ConflictDetector(ShardForActiveActive shard)
         if (one.MaxVersion > other.MaxVersion)
             CompareAnswers(key, other, one);
         else if (WriterOf(other) == Lineage.AllSites)
-            Report(key, FindLostWrites(one, other));
+            Report(key, FindLostWrites(key, one, other));
     }
 
     public void Report(in RecordKey key, LostWrites lost)

@@ -30,11 +30,7 @@ internal sealed record ConflictListing(bool HasOverflowed, List<Conflict> Confli
         var from = new ByteReader(ReplyReader.BulkOf(reply));
         var listing = new ConflictListing(from.ReadByte() != 0, []);
         while (from.Remaining > 0 && !from.Failed)
-        {
-            listing.Conflicts.Add(new Conflict(
-                from.ReadUInt64(), from.ReadByte(), from.ReadBlob().ToArray(), from.ReadByte() != 0, from.ReadInt64(),
-                from.ReadUInt64()));
-        }
+            listing.Conflicts.Add(Conflict.Read(ref from));
         return from.Failed ? null : listing;
     }
 
@@ -43,14 +39,7 @@ internal sealed record ConflictListing(bool HasOverflowed, List<Conflict> Confli
         using var to = new ByteWriter();
         to.WriteByte(HasOverflowed ? (byte)1 : (byte)0);
         foreach (Conflict conflict in Conflicts)
-        {
-            to.WriteUInt64(conflict.Id);
-            to.WriteByte(conflict.Keyspace);
-            to.WriteBlob(conflict.Name);
-            to.WriteByte(conflict.IsTruncated ? (byte)1 : (byte)0);
-            to.WriteInt64(conflict.Writes);
-            to.WriteUInt64(conflict.LastStamp);
-        }
+            conflict.Write(to);
         reply.Bulk(to.Written);
     }
 }

@@ -22,6 +22,7 @@ using Torc.Core.Rows;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
 using Torc.Storage;
 using Torc.Storage.Disk;
 
@@ -42,7 +43,6 @@ internal readonly record struct HintResult(WriteStatus Status, Version Winner, b
 internal sealed class HintStore(ShardForHints shard) : IScanVisitor
 {
     private const int NameHeaderBytes = 3;
-    private const int RecordsPerScan = 256;
     private const int CacheShareDivisor = 16;
 
     /// <summary>
@@ -216,19 +216,7 @@ internal sealed class HintStore(ShardForHints shard) : IScanVisitor
     private void Load(IDisk disk, ushort partition)
     {
         _loadingPartition = partition;
-        ulong from = 0;
-        ColdRead? finished = null;
-        do
-        {
-            ScanOutcome outcome = shard.Store.Scan(
-                KeyspaceSettings.HintsId, partition, from, RecordsPerScan, finished, this, out ulong end,
-                out ColdRead? cold);
-            finished = outcome == ScanOutcome.Cold ? cold : null;
-            if (finished is null)
-                from = end;
-            else
-                finished.Run(disk);
-        } while (from != 0 || finished is not null);
+        ShardRecovery.Scan(shard.Store, disk, KeyspaceSettings.HintsId, partition, this);
     }
 
     private RecordKey KeyOf(ushort partition, ushort target, byte keyspace, ReadOnlySpan<byte> key)

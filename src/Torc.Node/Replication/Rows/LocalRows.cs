@@ -696,7 +696,9 @@ internal sealed class LocalRows(
         bool forgets = _isOnlyReplica || (SkipsTombstones && isData && isTombstone && row.MaxVersion == row.BaseVersion);
         bool isObserved = Observers.Observes(key.Keyspace);
         bool hasSameContent = isObserved && HaveSameContent(current, row);
-        LostWrites lost = Conflicts.IsActiveActive(key.Keyspace) ? Conflicts.FindLostWrites(current, row) : default;
+        LostWrites lost = Conflicts.IsActiveActive(key.Keyspace)
+            ? Conflicts.FindLostWrites(key, current, row)
+            : default;
         if (lost.Count > 0) // another data center's write drops the request IDs, as a plain write does
             replaced.Add(key, current.RequestIds);
         if (forgets || current.HasRequestIds)

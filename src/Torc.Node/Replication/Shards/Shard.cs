@@ -208,6 +208,7 @@ public sealed class Shard
     {
         ShardRecovery.Run(Store, disk, this, _syncState, ClusterPartitionCount);
         Hints.Load(disk, ClusterPartitionCount);
+        Conflicts.Log.Load(disk);
         LegacyBatches.Load(disk);
         TurnLog.Load(disk);
         bool hasAllLocks = Commits.Parts.TryLoad(disk);
@@ -519,6 +520,7 @@ public sealed class Shard
         Eviction.OnTurnEnded();
         // Eviction may have let waiting writes finish, and coalesced requests need their replies in this turn.
         RunWaitingWork();
+        Conflicts.Log.OnTurnEnding();
         _syncState.Save(For.Rows);
         ReadsThisTurn.Clear();
         _parked.ReleaseRetired();
@@ -690,6 +692,7 @@ public sealed class Shard
         Queues.OnTick();
         StalledForwards.OnTick();
         LongReplies.OnTick();
+        Conflicts.Log.OnTick();
         WakeBlockedClients();
         BlockedClients.OnTick(Now, 2L * Options.ForwardTimeoutMs * Instant.MicrosPerMs);
         _syncState.OnTick(View);

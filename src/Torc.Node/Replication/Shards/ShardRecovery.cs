@@ -19,6 +19,8 @@ namespace Torc.Node.Replication.Shards;
 /// </remarks>
 internal static class ShardRecovery
 {
+    private const int RecordsPerScan = 256;
+
     public static void Run(ShardStore store, IDisk disk, Shard shard, SyncState syncState, int partitionCount)
     {
         for (ushort partition = 0; partition < partitionCount; partition++)
@@ -67,5 +69,22 @@ internal static class ShardRecovery
             outcome = store.Find(key, cold, out record, out cold);
         }
         return outcome;
+    }
+
+    /// <summary>Visits all records of a keyspace in a partition, reading the disk synchronously if necessary.</summary>
+    internal static void Scan(ShardStore store, IDisk disk, byte keyspace, ushort partition, IScanVisitor visitor)
+    {
+        ulong from = 0;
+        ColdRead? finished = null;
+        do
+        {
+            ScanOutcome outcome = store.Scan(
+                keyspace, partition, from, RecordsPerScan, finished, visitor, out ulong end, out ColdRead? cold);
+            finished = outcome == ScanOutcome.Cold ? cold : null;
+            if (finished is null)
+                from = end;
+            else
+                finished.Run(disk);
+        } while (from != 0 || finished is not null);
     }
 }

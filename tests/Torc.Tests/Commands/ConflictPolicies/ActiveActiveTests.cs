@@ -3,7 +3,6 @@ using Torc.Base;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node;
-using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Rows;
 using Torc.Storage;
 using Torc.Tests.Commands.Indexes;
@@ -471,19 +470,6 @@ public sealed class ActiveActiveTests
         Ask(East, "TORC.CONFLICTS COUNT 0").ShouldStartWith("-ERR syntax error");
         Ask(East, "AUTH app x").ShouldBe("+OK");
         Ask(East, "TORC.CONFLICTS").ShouldStartWith("-NOPERM");
-    }
-
-    [Fact]
-    public void The_conflict_log_is_bounded()
-    {
-        var log = new ConflictLog(shardCount: ConflictLog.KeysPerNodeMax / 2);
-
-        for (int length = 1; length <= 3; length++)
-            log.TryAdd(new RecordKey(0, 0, new byte[100 * length]), new LostWrites(1, 1)).ShouldBeTrue();
-
-        log.HasOverflowed.ShouldBeTrue();
-        log.Entries.Select(static entry => (entry.Name.Length, entry.IsTruncated))
-            .ShouldBe([(200, false), (ConflictLog.NameBytesMax, true)], ignoreOrder: true);
     }
 
     [Fact]
