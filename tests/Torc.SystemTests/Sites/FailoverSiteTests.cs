@@ -1,3 +1,4 @@
+using System.Net;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Pages;
 using Torc.SystemTests.Processes;
@@ -32,6 +33,42 @@ public sealed class FailoverSiteTests(ITestOutputHelper output) : IDisposable
         LoseWestByKillingIt(terminal, application);
         LoseEastWhileItRuns(terminal, application);
         application.ShouldHaveLostNothing(output);
+    }
+
+    [SystemFact]
+    public void The_writes_that_only_a_lost_site_has_are_rescued_by_an_export()
+    {
+        _cluster.StartAll();
+        using PageTerminal terminal = _cluster.OpenTerminal();
+        _cluster.CutOff(West);
+        West.ShouldServeOnly(CommandKinds.LocalStrings);
+        using (RespClient stranded = West.Nodes[0].Connect())
+        {
+            stranded.Text("TORC.CONSISTENCY", "WRITE", "LOCAL_QUORUM").ShouldBe("OK");
+            stranded.Text("SET", "stranded", "1").ShouldBe("OK");
+        }
+        _cluster.Kill(West);
+        SiteCluster.WaitUntilAllowed(East, "FAILOVER", West);
+        Failover.RetryWhileReachable(() => terminal.Run("torc failover --lost west --yes"));
+
+        _cluster.Start(West);
+        foreach (TorcNode node in West.Nodes)
+            Wait.Until($"node {node.Id} to start", () => node.TryGet("/startz") is (HttpStatusCode.OK, _));
+        terminal.Port = West.Nodes[0].Port;
+        SiteCluster.WaitUntilAllowed(West, "FAILOVER", East);
+        Failover.RetryWhileReachable(() => terminal.Run("torc failover --lost east --yes"));
+        terminal.Run("torc export west.rdb");
+        _cluster.Kill(West);
+        _cluster.Heal();
+
+        terminal.Port = East.Nodes[0].Port;
+        terminal.Run("torc import west.rdb --db 0 --into 1");
+        RestartEmpty(West, survivor: East);
+        terminal.Run("torc failback west --yes");
+        using RespClient returned = West.Nodes[0].Connect();
+        returned.Text("GET", "stranded").ShouldBeNull();
+        returned.Text("SELECT", "1").ShouldBe("OK");
+        returned.Text("GET", "stranded").ShouldBe("1");
     }
 
     public void Dispose() => _cluster.Dispose();
