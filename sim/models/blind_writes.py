@@ -1,79 +1,95 @@
-"""A blind SET, and its retry if no quorum acknowledges it. The first attempt may have taken effect nevertheless."""
-from enum import Enum, auto
-from typing import NamedTuple
-
+"""A blind SET, which its coordinator retries if no quorum acknowledges it, and the hedges of SETs and updates."""
 from .history import Request
 from .network import Process, wait
-from .node import Node
-from .quorum import Round, granted
-from .replica import Blocked, Reading, Refusal, Row, Version
+from .node import Node, Write
+from .outcomes import Retry, can_coordinate, replicate
+from .replica import Attempt, Row, Version
 from .settings import Rule
 
-
-class Evidence(Enum):
-    NEVER_STORED = auto()
-    STORED = auto()
-    UNKNOWN = auto()
+HEDGES = 2
 
 
-class Report(NamedTuple):
-    reading: Reading
-    evidence: Evidence
+def identify(node: Node, request: Request, since: Version) -> None:
+    request.since = since
+    request.epoch = node.view[request.key].epoch
+
+
+def blind_row(request: Request, version: Version) -> Row:
+    attempt = Attempt(version, request.id, request.id)
+    return Row(version, request.id, is_blind=True, applied=(attempt,), blind_base=version)
 
 
 def run_set(node: Node, request: Request) -> Process[None]:
-    placement = node.view[request.steps[0].key]
-    version = node.new_version()
-    yield from store(node, request, Row(version, request.id, is_blind=True, blind_base=version))
-    if not request.reply and node.settings.retries_sets and node.view[request.steps[0].key] == placement:
-        yield from retry(node, request, version)
-
-
-def store(node: Node, request: Request, row: Row) -> Process[None]:
-    key = request.steps[0].key
-    request.attempts += 1
-    stores: Round[bool] = Round(node, "store", key, lambda peer: peer.replicas[key].store(row))
-    if (yield from granted(stores)):
-        request.answer((request.id,), node.network.now)
-
-
-def report(peer: Node, key: str, first: Version, ballot: Version) -> Report | Refusal | Blocked:
-    """Promises the ballot, so that the evidence cannot change."""
-    reading = peer.promise(key, ballot)
-    if not isinstance(reading, Reading):
-        return reading
-    replica = peer.replicas[key]
-    if first == replica.row.blind_base and reading.is_accepted and replica.in_sync:
-        return Report(reading, Evidence.STORED)
-    if first in replica.replaced and peer.follows(Rule.REPLACED_SETS):
-        return Report(reading, Evidence.STORED)
-    is_forgotten = first <= replica.forgotten and peer.follows(Rule.FORGOTTEN_SETS)
-    return Report(reading, Evidence.UNKNOWN if is_forgotten or not replica.in_sync else Evidence.NEVER_STORED)
-
-
-def retry(node: Node, request: Request, first: Version) -> Process[None]:
-    """Leaves the request without an answer if the replicas cannot tell whether a quorum has stored the attempt."""
-    key = request.steps[0].key
-    ballot = node.new_version()
-    reports: Round[Report] = Round(node, "promise", key, lambda peer: report(peer, key, first, ballot))
-
-    def having(evidence: Evidence) -> set[int]:
-        return {peer for peer, answer in reports.answers.items() if answer.evidence is evidence}
-
-    def is_excluded() -> bool:
-        if not node.follows(Rule.SILENT_HOLDERS):
-            return True
-        return any(2 * len(having(Evidence.NEVER_STORED) & set(each)) >= len(each) for each in reports.sets)
-
-    def is_committed() -> bool:
-        return bool(reports.voters) and reports.is_quorum(having(Evidence.STORED))
-
-    if not (yield from wait(lambda: is_committed() or reports.is_granted and is_excluded(), node.settings.round_ticks)):
-        return
-    base = max(answer.reading for answer in reports.answers.values()).row
-    if is_committed():
-        request.answer((request.id,), node.network.now)
-    elif base.blind_base == first:
-        yield from store(node, request, base._replace(version=ballot, is_blind=False))
+    identify(node, request, node.new_version())
+    if node.settings.retries_sets:
+        yield from coordinate_set(node, request)
     else:
-        yield from store(node, request, Row(ballot, request.id, blind_base=base.blind_base))
+        yield from write_once(node, request, request.since)
+
+
+def write_once(node: Node, request: Request, version: Version) -> Process[bool]:
+    is_acknowledged = yield from replicate(node, request, blind_row(request, version))
+    if is_acknowledged:
+        request.answer_if_first(request.id, node.network.now)
+    return is_acknowledged
+
+
+def coordinate_set(node: Node, request: Request) -> Process[None]:
+    """A superseded SET shares the outcome of a later SET that this node has sent in the meantime."""
+    if not can_coordinate(node, request):
+        return
+    key = request.key
+    version = request.since if node.follows(Rule.EXACT_VERSION) or request.is_local else node.new_version()
+    is_stored = node.replicas[key].store(blind_row(request, version)) is True
+    if not is_stored and node.follows(Rule.STORE_FIRST):
+        yield from Retry(node, request, has_sent=False).run()
+        return
+    write = Write()
+    absorbing = node.memory.absorbing_sets[key]
+    if request.is_local or not node.follows(Rule.NEVER_ABSORBS):
+        absorbing.append(write)
+    earlier = len(absorbing)
+    if (yield from write_once(node, request, version)):
+        write.is_acknowledged = True
+    elif len(absorbing) > earlier and (request.is_local or not node.follows(Rule.NEVER_JOINS)):
+        write.is_acknowledged = yield from join(node, request, absorbing[-1])
+    else:
+        write.is_acknowledged = yield from Retry(node, request).run()
+
+
+def join(node: Node, request: Request, later: Write) -> Process[bool]:
+    if (yield from wait(lambda: later.is_acknowledged, node.settings.request_ticks)):
+        request.answer_if_first(request.id, node.network.now)
+    return later.is_acknowledged
+
+
+def forward_set(node: Node, coordinator: int, request: Request) -> Process[None]:
+    """The node that forwards a SET chooses its version, which names the coordinator."""
+    identify(node, request, (node.new_version()[0], coordinator, node.id + 1))
+    request.is_local = False
+    node.send("forward", coordinator, request.key, lambda peer: peer.spawn(coordinate_set(peer, request)))
+    yield from send_hedges(node, coordinator, request)
+
+
+def run_hedged_update(node: Node, request: Request) -> Process[None]:
+    identify(node, request, node.new_version())
+    node.spawn(send_hedges(node, node.id, request))
+    yield from Retry(node, request).run()
+
+
+def send_hedges(node: Node, first: int, request: Request) -> Process[None]:
+    others = [peer for peer in node.view[request.key].members if peer != first]
+    for other in node.network.random.sample(others, min(HEDGES, len(others))):
+        if not (yield from wait(lambda: request.reply, node.settings.stall_ticks)):
+            send_hedge(node, other, request)
+
+
+def send_hedge(node: Node, target: int, request: Request) -> None:
+    node.send("hedge", target, request.key, lambda peer: peer.spawn(run_hedge(peer, request)))
+
+
+def run_hedge(node: Node, request: Request) -> Process[None]:
+    if request.steps[0].command == "SET" and not node.follows(Rule.HEDGE_RETRIES):
+        yield from write_once(node, request, node.new_version())
+    else:
+        yield from Retry(node, request, is_hedge=True).run()

@@ -18,7 +18,7 @@ class ChainedProposal:
         self.runs = [peer.run for peer in node.peers]
         self.base = node.replicas[self.key].row
         self.reply = request.execute({self.key: self.base.value})
-        self.row = Row(node.new_version(), self.reply[0], blind_base=self.base.blind_base)
+        self.row = Row(node.new_version(), self.reply[0], applied=self.base.applied, blind_base=self.base.blind_base)
         self.answers: list[bool] = []
 
     def chains(self) -> list[list[int]]:

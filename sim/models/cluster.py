@@ -2,7 +2,9 @@
 from enum import Enum
 from functools import partial
 
+from .blind_writes import forward_set
 from .commands import run_command
+from .contacts import Contacts
 from .envelopes import send_home
 from .history import KEYS, Request, Step, serializable
 from .network import Network, Process
@@ -57,6 +59,11 @@ class Cluster:
             node.spawn(run_command(node, request))
         return request
 
+    def forward(self, origin: int, coordinator: int, text: str) -> Request:
+        request = self.new_request(origin, text)
+        self.nodes[origin].spawn(forward_set(self.nodes[origin], coordinator, request))
+        return request
+
     def send_envelope(self, origin: int, home: int, texts: list[str]) -> list[Request]:
         requests = [self.new_request(origin, text) for text in texts]
         node = self.nodes[origin]
@@ -87,12 +94,12 @@ class Cluster:
         """The log survives, but only a clean stop proves that, so the replicas otherwise have to catch up."""
         node = self.nodes[number]
         node.run += 1
-        node.memory = Memory(free_request_records=list(node.request_records))
+        node.memory = Memory(free_request_records=list(node.request_records), contacts=Contacts(node.time))
         for key, replica in node.replicas.items():
             replica.in_sync &= clean
             replica.floor = max(each.floor for each in node.replicas.values())  # the log holds one bound for all keys
             replica.unexpired = ZERO
-            replica.replaced = set()
+            replica.forget_attempts()
             replica.forgotten = replica.row.version
             if not node.follows(Rule.DURABLE):
                 replica.lock = None

@@ -22,6 +22,13 @@ class Request:
     reply: tuple[int, ...] = ()
     attempts: int = 0  # the writes that were sent, and are not known to be aborted
     applied_by: set[object] = field(default_factory=set)  # the batches that have applied its writes on any replica
+    since: tuple[int, ...] = ()  # the version of a blind SET, or the timestamp in an update's request ID
+    epoch: int = 0  # of its partition at that time
+    is_local: bool = True  # false for a forwarded SET
+
+    @property
+    def key(self) -> str:
+        return self.steps[0].key
 
     @property
     def id(self) -> int:
@@ -43,6 +50,11 @@ class Request:
     def answer(self, reply: tuple[int, ...], now: int) -> None:
         self.reply = reply
         self.end = now
+
+    def answer_if_first(self, reply: int, now: int) -> None:
+        """For a request with several coordinators."""
+        if not self.reply:
+            self.answer((reply,), now)
 
 
 def serializable(requests: list[Request]) -> bool:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import NamedTuple
 
+from .contacts import Contacts
 from .history import Request
 from .log import Log
 from .network import Action, Message, Network, Process
@@ -28,6 +29,12 @@ class Placement(NamedTuple):
         return sorted({node for replicas in self.sets for node in replicas if node != self.gone})
 
 
+@dataclass(eq=False)
+class Write:
+    """A blind SET that this node has sent."""
+    is_acknowledged: bool = False
+
+
 @dataclass
 class Memory:
     served: dict[tuple[str, int], int] = field(default_factory=dict)  # (key, node): the run that asked to catch up
@@ -39,6 +46,8 @@ class Memory:
     free_request_records: list[str] = field(default_factory=list)
     last_written: dict[str, Version] = field(default_factory=dict)  # by an update that this run coordinated
     answered: set[Request] = field(default_factory=set)
+    absorbing_sets: dict[str, list[Write]] = field(default_factory=lambda: defaultdict(list))  # in the order sent
+    contacts: Contacts = field(default_factory=Contacts)
     queue: list[Request] = field(default_factory=list)
     is_working: bool = False
     forward_to: int = 0
@@ -95,6 +104,13 @@ class Node:
 
         self.network.send(Message("sync", self.id, self.id, ""), on_synced)
 
+    @property
+    def time(self) -> int:
+        return max(self.clock, self.network.now)
+
+    def hear(self, key: str, peer: int) -> None:
+        self.memory.contacts.heard[key, peer] = self.time
+
     def new_version(self) -> Version:
         """Exceeds every version that this node has seen, because messages carry the sender's clock."""
         self.clock = max(self.clock + 1, self.network.now)
@@ -115,6 +131,8 @@ class Node:
         def deliver() -> None:
             if peer.is_up:
                 peer.clock = max(peer.clock, clock)
+                if kind not in ("forward", "hedge"):
+                    peer.hear(key, self.id)
                 handle(peer)
 
         self.network.send(Message(kind, self.id, target, key), deliver)

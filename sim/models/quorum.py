@@ -29,6 +29,7 @@ class Round(Generic[T]):
         self.answers: dict[int, T] = {}
         self.refusals: dict[int, Refusal] = {}
         self.is_granted = False
+        self.begin = node.network.now
         for target in self.placement.members:
             if target == node.id or not defers_peers:
                 self.ask(target)
@@ -49,6 +50,7 @@ class Round(Generic[T]):
             if peer.view[self.key] != self.placement and peer.follows(Rule.EPOCH):
                 self.reply(peer, Refusal())
                 return
+            peer.hear(self.key, self.node.id)
             answer = self.handle(peer)
             if not isinstance(answer, Blocked):
                 self.reply(peer, answer)
@@ -63,10 +65,18 @@ class Round(Generic[T]):
     def record(self, peer: int, voter: Voter, answer: T | Refusal) -> None:
         if isinstance(answer, Refusal):
             self.refusals[peer] = answer
+        elif self.is_ignored(peer):
+            self.refusals[peer] = Refusal()
         else:
             self.voters[peer] = voter
             self.answers[peer] = answer
             self.is_granted = len(self.voters) > 1 and self.is_quorum(self.voters)
+
+    def is_ignored(self, peer: int) -> bool:
+        """Whether an outcome check has relied on the peer's silence since this read or write began."""
+        rule = {"read": Rule.LATE_READ, "store": Rule.LATE_WRITE}.get(self.kind)
+        ignored = self.node.memory.contacts.ignored.get((self.key, peer), -1)
+        return rule is not None and ignored >= self.begin and self.node.follows(rule)
 
     def is_stale(self, peer: int) -> bool:
         """Whether a later run of the voter has asked to catch up, so that the voter may have lost its vote."""

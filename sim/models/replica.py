@@ -24,13 +24,23 @@ class Receipt(NamedTuple):
     replies: Replies = ()
 
 
+class Attempt(NamedTuple):
+    version: Version
+    request: int
+    reply: int
+
+
 class Row(NamedTuple):
     version: Version = ZERO
     value: int = 0
     receipt: Receipt = Receipt()
     is_blind: bool = False  # written by SET, which does not read
-    applied: tuple[tuple[int, int], ...] = ()  # the request IDs of the updates that made the value, and their replies
+    applied: tuple[Attempt, ...] = ()  # the requests that made the value
     blind_base: Version = ZERO  # the last blind SET that the value is built on
+
+    def attempts_from(self, request: int) -> tuple[Attempt, ...]:
+        """The request's attempt, if the row includes one, and the attempts that were built on it."""
+        return next((self.applied[i:] for i, each in enumerate(self.applied) if each.request == request), ())
 
 
 class Reading(NamedTuple):
@@ -87,8 +97,10 @@ class Replica:
         self.follows = settings.follows
         self.in_sync = in_sync
         self.row = Row()
-        self.replaced: set[Version] = set()  # the blind SETs under earlier rows; kept only in memory
-        self.forgotten = ZERO  # blind SETs up to this version may be missing from that set
+        self.replaced: dict[int, tuple[Attempt, ...]] = {}  # what earlier rows had for each request; only in memory
+        self.forgotten = ZERO  # attempts up to this version may be missing there
+        self.vouched: set[int] = set()  # the requests that a third party may have seen here; only in memory
+        self.waived: dict[int, frozenset[int]] = {}  # the replicas that a request's checks may ignore; only in memory
         self.unaccepted: Row | None = None
         self.lock: Batch | None = None
         self.is_origin_removed = False  # only for a request record
@@ -103,10 +115,29 @@ class Replica:
         """A copy of the state that the log holds."""
         result = copy(self)
         result.holds = set()
-        result.replaced = set()
+        result.forget_attempts()
         result.record_promised = copy(self.record_promised)
         result.record_accepted = copy(self.record_accepted)
         return result
+
+    def forget_attempts(self) -> None:
+        self.replaced = {}
+        self.vouched = set()
+        self.waived = {}
+
+    def vouch(self, base: Row = Row()) -> None:
+        """Somebody who lacks this replica's attempts, or those of a write's base, may count them toward a quorum."""
+        self.vouched.update(self.replaced, (each.request for each in (*self.row.applied, *base.applied)))
+
+    def vouch_to_outsider(self, base: Row = Row()) -> None:
+        if self.follows(Rule.VOUCH):
+            self.vouch(base)
+
+    def retract(self, request: int) -> None:
+        """Forgets an attempt whose request has run again, and the attempts that were built on it."""
+        for attempt in self.replaced.get(request, ()):
+            if self.replaced.get(attempt.request, ())[:1] == (attempt,):
+                del self.replaced[attempt.request]
 
     def reading(self) -> Reading:
         return Reading(self.row, self.row != self.unaccepted)
@@ -117,6 +148,7 @@ class Replica:
         return self.reading()
 
     def validate(self, base: Row) -> bool | Refusal | Blocked:
+        self.vouch_to_outsider()
         reading = self.read()
         if isinstance(reading, Blocked):
             return reading
@@ -138,8 +170,13 @@ class Replica:
         return True
 
     def replace(self, row: Row) -> None:
-        if self.reading().is_accepted and self.in_sync:
-            self.replaced.add(self.row.blind_base)
+        for attempt in self.row.applied:
+            if row.attempts_from(attempt.request)[:1] == (attempt,):
+                continue
+            if self.reading().is_accepted and self.in_sync:
+                self.replaced[attempt.request] = self.row.attempts_from(attempt.request)
+            else:
+                self.replaced.pop(attempt.request, None)
         self.row = row
 
     def promise(self, version: Version, for_hold: bool) -> Reading | Refusal | Blocked:
@@ -161,6 +198,7 @@ class Replica:
 
     def prepare(self, batch: Batch) -> Refusal | None:
         base, version, value, receipt = batch.entries[self.key]
+        self.vouch_to_outsider(base)
         if self.lock:
             return Refusal(self.lock.record.node)
         if receipt.envelope != ZERO:

@@ -3,7 +3,7 @@ from .history import Request
 from .network import Process, sleep
 from .node import Node
 from .quorum import Round, granted
-from .replica import Reading, Row, Version
+from .replica import Attempt, Reading, Row, Version
 from .settings import Rule
 
 ATTEMPTS = 3
@@ -43,8 +43,8 @@ def attempt(node: Node, request: Request) -> Process[None]:
     if not (yield from granted(promises)):
         return
     base = max(promises.answers.values()).row
-    if request.id in dict(base.applied) and not node.follows(Rule.WRITE_BACK):
-        answer(node, request, dict(base.applied)[request.id])
+    if (recorded := base.attempts_from(request.id)) and not node.follows(Rule.WRITE_BACK):
+        answer(node, request, recorded[0].reply)
     else:
         yield from write(node, request, base, version)
 
@@ -52,12 +52,13 @@ def attempt(node: Node, request: Request) -> Process[None]:
 def write(node: Node, request: Request, base: Row, version: Version) -> Process[None]:
     """Applies the command, or writes the base back if it already records the command."""
     key = request.steps[0].key
-    reply = dict(base.applied).get(request.id) if node.follows(Rule.REQUEST_IDS) else None
-    row = base._replace(version=version)
-    if reply is None:
+    if (recorded := base.attempts_from(request.id)) and node.follows(Rule.REQUEST_IDS):
+        reply = recorded[0].reply
+        row = base._replace(version=version)
+    else:
         (reply,) = request.execute({key: base.value})
         kept = base.applied if node.follows(Rule.UPDATES_KEEP_IDS) else ()
-        row = Row(version, reply, applied=(*kept, (request.id, reply)))
+        row = Row(version, reply, applied=(*kept, Attempt(version, request.id, reply)))
     request.attempts += 1
     node.memory.last_written[key] = version
     stores: Round[bool] = Round(node, "store", key, lambda peer: peer.replicas[key].store(row))
@@ -67,5 +68,4 @@ def write(node: Node, request: Request, base: Row, version: Version) -> Process[
 
 def answer(node: Node, request: Request, reply: int) -> None:
     node.memory.answered.add(request)
-    if not request.reply:
-        request.answer((reply,), node.network.now)
+    request.answer_if_first(reply, node.network.now)

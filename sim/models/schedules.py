@@ -5,9 +5,11 @@ from functools import partial
 from .blind_schedules import BLIND_SCHEDULES
 from .cluster import APART, SAME
 from .envelope_schedules import ENVELOPE_SCHEDULES
+from .hedge_schedules import HEDGE_SCHEDULES
 from .repair import repair
 from .retry_schedules import RETRY_SCHEDULES
 from .settings import Rule
+from .silence_schedules import SILENCE_SCHEDULES
 from .site_schedules import SITE_SCHEDULES
 from .stage import Stage
 from .sweep_schedules import SWEEP_SCHEDULES
@@ -362,7 +364,9 @@ SCHEDULES: dict[Rule, Callable[[Rule | None], Stage]] = {
     Rule.EARLY_STALE: wiped_early_acceptor,
     **BLIND_SCHEDULES,
     **ENVELOPE_SCHEDULES,
+    **HEDGE_SCHEDULES,
     **RETRY_SCHEDULES,
+    **SILENCE_SCHEDULES,
     **SITE_SCHEDULES,
     **SWEEP_SCHEDULES,
 }

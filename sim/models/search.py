@@ -23,7 +23,7 @@ class RandomHistory(Network):
             round_ticks=choice([10, 30]), recovery_ticks=choice([2, 8, 25]), lease_ticks=choice([8, 30]),
             syncs=choice([True, False]), shares_records=choice([True, False]), stall_ticks=choice([3, 10, 40]),
             record_ticks=choice([5, 30, 200]), sites=seed % 3 == 0, retries=seed % 6 == 4,
-            retries_sets=seed % 2 == 1)
+            retries_sets=seed % 2 == 1, hedges=seed % 6 == 5, stall_chance=0.7)
         self.envelopes = 0 if policy is Policy.FORWARDING else choice([0, 0.5, 1])  # their share of transactions
         self.origins = self.random.sample(range(NODES), 2)  # few, so that request records are reused
         usual = FIVE if settings.sites else SAME
@@ -38,7 +38,7 @@ class RandomHistory(Network):
             node.clock = self.random.randrange(30)
 
     def verdict(self) -> Verdict:
-        transactions = self.random.choice([0.3, 0.6, 0.9])
+        transactions = self.random.choice([0, 0, 0.2] if self.cluster.settings.hedges else [0.3, 0.6, 0.9])
         for _ in range(CLIENTS):
             self.spawn(self.client(transactions))
         self.spawn(self.faults())
@@ -71,11 +71,23 @@ class RandomHistory(Network):
 
     def submit(self, is_transaction: bool) -> list[Request]:
         choice = self.random.choice
+        if self.cluster.settings.hedges and not is_transaction:
+            return [self.submit_racing_command()]
         replica = choice(self.cluster.live_members(choice(KEYS))).id
         if not is_transaction or not self.chance(self.envelopes):
             return [self.cluster.submit(replica, self.commands(is_transaction))]
         origin = choice([number for number in self.origins if self.cluster.nodes[number].is_up])
         return self.cluster.send_envelope(origin, replica, [self.commands(True) for _ in range(choice([1, 1, 2]))])
+
+    def submit_racing_command(self) -> Request:
+        """Uses a single key, and any node as a reader or as the sender of a SET."""
+        choice = self.random.choice
+        replica = choice(self.cluster.live_members("a")).id
+        anyone = choice([node.id for node in self.cluster.nodes if node.is_up])
+        command = choice(["GET a", "GET a", "ADD a", "ADD a", "SET a", "SET a", "SET a"])
+        if command == "SET a" and self.chance(0.6):
+            return self.cluster.forward(anyone, replica, command)
+        return self.cluster.submit(anyone if command == "GET a" else replica, command)
 
     def faults(self) -> Process[None]:
         cluster = self.cluster

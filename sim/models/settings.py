@@ -71,6 +71,26 @@ class Rule(Enum):
     REPLACED_SETS = auto()
     FORGOTTEN_SETS = auto()
     SILENT_HOLDERS = auto()
+    EXACT_VERSION = auto()
+    STORE_FIRST = auto()
+    HEDGE_RETRIES = auto()
+    HEDGE_FLOOR = auto()
+    BELOW_HEDGES = auto()
+    NOTHING_SENT = auto()
+    HEDGE_WRITES_BACK = auto()
+    NEWER_SET = auto()
+    NEVER_ABSORBS = auto()
+    NEVER_JOINS = auto()
+    SILENT_HERE = auto()
+    SILENT_TO_PEERS = auto()
+    VOUCH = auto()
+    THIRD_CHECKER = auto()
+    READABLE_COPY = auto()
+    WAIVED_COPY = auto()
+    LATE_READ = auto()
+    LATE_WRITE = auto()
+    RETRACT = auto()
+    PEER_SUCCESSOR = auto()
 
 
 class Policy(Flag):
@@ -96,8 +116,10 @@ class Settings:
     sites: bool = False  # the nodes are in three sites
     retries: bool = False  # every single-key write is an update with a request ID
     retries_sets: bool = False  # a blind SET that is not acknowledged is retried
+    hedges: bool = False  # such SETs race with hedged SETs and updates, and outcome checks ignore silent replicas
     shares_records: bool = False  # a commit record may live in another partition that has the same replicas
     stall_ticks: int = 60  # how long an origin waits for the home, or before it hedges an update
+    stall_chance: float = 1  # that a replica which answers an outcome check has noticed the silence of others
     record_ticks: int = 300  # how long a request record keeps its value
 
     def follows(self, rule: Rule) -> bool:

@@ -3,13 +3,17 @@ from collections.abc import Collection
 from dataclasses import dataclass, replace
 from typing import Any
 
+from .blind_writes import send_hedge
 from .cluster import NODES, Cluster, Layout, Verdict
+from .history import Request
 from .network import Action, Message, Network
+from .outcomes import Retry
 from .recovery import recover
 from .settings import Policy, Rule, Settings
 
 STEP_TICKS = 25
 ANY = range(NODES)
+RACES: dict[str, Any] = {"retries_sets": True, "hedges": True, "stall_ticks": 2000}  # SETs race with hedged requests
 
 
 @dataclass(eq=False)
@@ -63,6 +67,19 @@ class Stage(Network):
         """From now on, the node's single-key commands do not reach the replicas that it avoids."""
         self.block("read promise store", by=[node], to=avoiding)
         self.cluster.submit(node, text)
+        self.step()
+
+    def forward(self, origin: int, coordinator: int) -> Request:
+        request = self.cluster.forward(origin, coordinator, "SET a")
+        self.step()
+        return request
+
+    def hedge(self, node: int, request: Request) -> None:
+        send_hedge(self.cluster.nodes[request.origin], node, request)
+        self.step()
+
+    def retry(self, node: int, request: Request) -> None:
+        self.cluster.nodes[node].spawn(Retry(self.cluster.nodes[node], request).run())
         self.step()
 
     def wipe(self, node: int) -> None:
