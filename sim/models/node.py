@@ -47,6 +47,7 @@ class Memory:
     last_written: dict[str, Version] = field(default_factory=dict)  # by an update that this run coordinated
     answered: set[Request] = field(default_factory=set)
     absorbing_sets: dict[str, list[Write]] = field(default_factory=lambda: defaultdict(list))  # in the order sent
+    writing: Counter[Request] = field(default_factory=Counter)  # the writes that wait for acknowledgments
     contacts: Contacts = field(default_factory=Contacts)
     queue: list[Request] = field(default_factory=list)
     is_working: bool = False

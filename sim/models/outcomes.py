@@ -50,7 +50,8 @@ def report(peer: Node, request: Request, ballot: Version, vouches: bool) -> Repo
         replica.vouch()
     waived = replica.waived.get(request.id, frozenset())
     has_noticed = peer.network.random.random() < peer.settings.stall_chance
-    if ballot[1] == peer.id or not has_noticed or in_row and peer.follows(Rule.READABLE_COPY):
+    is_writing = peer.memory.writing[request] and peer.follows(Rule.LATE_WRITE)
+    if ballot[1] == peer.id or not has_noticed or is_writing or in_row and peer.follows(Rule.READABLE_COPY):
         return Report(reading, attempts, waived=waived)
     silent = silent_replicas(peer, request)
     peer.memory.contacts.ignore(request.key, silent, peer.network.now)
@@ -228,4 +229,7 @@ def can_coordinate(node: Node, request: Request) -> bool:
 def replicate(node: Node, request: Request, row: Row) -> Process[bool]:
     request.attempts += 1
     stores: Round[bool] = Round(node, "store", request.key, lambda peer: peer.replicas[request.key].store(row))
-    return (yield from granted(stores))
+    node.memory.writing[request] += 1
+    is_acknowledged = yield from granted(stores)
+    node.memory.writing[request] -= 1
+    return is_acknowledged

@@ -73,10 +73,9 @@ class Round(Generic[T]):
             self.is_granted = len(self.voters) > 1 and self.is_quorum(self.voters)
 
     def is_ignored(self, peer: int) -> bool:
-        """Whether an outcome check has relied on the peer's silence since this read or write began."""
-        rule = {"read": Rule.LATE_READ, "store": Rule.LATE_WRITE}.get(self.kind)
+        """Whether an outcome check has relied on the peer's silence since this read began."""
         ignored = self.node.memory.contacts.ignored.get((self.key, peer), -1)
-        return rule is not None and ignored >= self.begin and self.node.follows(rule)
+        return self.kind == "read" and ignored >= self.begin and self.node.follows(Rule.LATE_READ)
 
     def is_stale(self, peer: int) -> bool:
         """Whether a later run of the voter has asked to catch up, so that the voter may have lost its vote."""

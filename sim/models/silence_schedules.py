@@ -8,13 +8,15 @@ from .settings import Rule
 from .stage import RACES, Stage
 
 
-def unheard_writes(stage: Stage, *texts: str) -> list[Request]:
-    """Nodes 0 and 1 store writes of node 0, but nobody hears the answers of node 1."""
+def unheard_writes(stage: Stage, *texts: str, keeps_waiting: bool = False) -> list[Request]:
+    """Nodes 0 and 1 store writes of node 0, but nobody hears the answers of node 1. Node 0 gives up on them."""
     stage.block("reply", by=[1], to=[0, 2])
     missed = stage.block("store", by=[0], to=[2])
     for text in texts:
         stage.submit(0, text)
     stage.lose(missed)
+    if not keeps_waiting:
+        stage.give_up(0)
     return stage.cluster.requests[-len(texts):]
 
 
@@ -65,10 +67,10 @@ def readable_copy(without: Rule | None) -> Stage:
     return stage
 
 
-def unfinished_rerun(without: Rule | None) -> Stage:
+def unfinished_rerun(keeps_waiting: bool, without: Rule | None) -> Stage:
     """A hedge ignores a replica, and stores a second attempt only locally. Another node finds the first committed."""
     stage = Stage(without, SAME, **RACES)
-    (request,) = unheard_writes(stage, "ADD a")
+    (request,) = unheard_writes(stage, "ADD a", keeps_waiting=keeps_waiting)
     stage.submit(2, "SET a")
     stage.block("store", by=[2], to=[0, 1])
     stage.hedge(2, request)
@@ -104,9 +106,9 @@ SILENCE_SCHEDULES: dict[Rule, Callable[[Rule | None], Stage]] = {
     Rule.VOUCH: partial(read_attempt, 3),
     Rule.THIRD_CHECKER: third_checker,
     Rule.READABLE_COPY: readable_copy,
-    Rule.WAIVED_COPY: unfinished_rerun,
+    Rule.WAIVED_COPY: partial(unfinished_rerun, False),
     Rule.LATE_READ: late_read,
-    Rule.LATE_WRITE: unfinished_rerun,
+    Rule.LATE_WRITE: partial(unfinished_rerun, True),
     Rule.RETRACT: partial(committed_successor, 0),
     Rule.PEER_SUCCESSOR: partial(committed_successor, 2),
 }

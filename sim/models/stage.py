@@ -82,6 +82,12 @@ class Stage(Network):
         self.cluster.nodes[node].spawn(Retry(self.cluster.nodes[node], request).run())
         self.step()
 
+    def give_up(self, node: int) -> None:
+        """Lets the node's writes time out, and keeps their retries from getting any promise."""
+        retries = self.block("promise", by=[node])
+        self.run(self.cluster.settings.round_ticks)
+        self.lose(retries)
+
     def wipe(self, node: int) -> None:
         self.cluster.wipe(node)
         self.step()
