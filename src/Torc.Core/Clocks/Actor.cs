@@ -25,9 +25,10 @@ public readonly record struct Actor(ulong Value)
 
     /// <summary>
     /// Returns the actor of a version that this process issues for another node to write. It has that node's ID, and a
-    /// seed that is derived from this actor.
+    /// seed that is a hash of this actor, so that it differs from that node's own even if their seeds are similar.
     /// </summary>
-    public Actor Through(ushort writer) => Of(writer, Incarnation ^ ((ulong)(NodeId + 1) << 16));
+    public Actor Through(ushort writer) =>
+        Of(writer, Incarnation ^ ((ulong)(uint)StableHash.Combine(Value, writer) << 16));
 
     public static Actor Of(ushort nodeId, ulong incarnation)
     {
