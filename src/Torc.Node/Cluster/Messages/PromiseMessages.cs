@@ -26,14 +26,15 @@ public readonly ref struct PromiseMessage
     public static void Write(
         PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key,
         Version stamp, RequestId requestId, bool checksFlush, RequesterWatermarks? watermarks = null,
-        bool isRetry = false, Version outcomeSince = default, bool isStarving = false)
+        bool isRetry = false, Version outcomeSince = default, bool isStarving = false, bool asksToVouch = false)
     {
         ByteWriter body = to.Begin(PeerMessageKind.Promise, partition);
         body.WriteVersion(stamp);
         body.WriteUInt16(requestId.Node);
         body.WriteUInt64(requestId.Number);
         ReadMessage.WriteBody(
-            body, operation, keyspace, wantsData, key, watermarks, checksFlush, isRetry, outcomeSince, isStarving);
+            body, operation, keyspace, wantsData, key, watermarks, checksFlush, isRetry, outcomeSince, isStarving,
+            asksToVouch);
         to.End();
     }
 

@@ -42,12 +42,13 @@ public readonly record struct RequesterWatermarks(ulong Watermark, ulong Proven)
 /// Flag 1 asks for the row. From cluster level 5 on, flag 2 says that the sender reports its tombstone GC watermarks,
 /// and flag 4 that they follow the key; otherwise they are 0. Flag 8 (<see cref="ChecksFlush"/>) and, from level 9 on,
 /// flag 16 (<see cref="IsRetry"/>) occur only within a <see cref="PromiseMessage"/>. So do, from level 10 on, flag 32,
-/// without which <see cref="OutcomeSince"/> is omitted, and flag 64 (<see cref="IsStarving"/>).
+/// without which <see cref="OutcomeSince"/> is omitted, flag 64 (<see cref="IsStarving"/>) and flag 128
+/// (<see cref="AsksToVouch"/>).
 /// </remarks>
 public readonly ref struct ReadMessage
 {
     private const byte WantsDataFlag = 1, ReportsWatermarksFlag = 2, HasWatermarksFlag = 4, ChecksFlushFlag = 8,
-        IsRetryFlag = 16, ChecksOutcomeFlag = 32, IsStarvingFlag = 64;
+        IsRetryFlag = 16, ChecksOutcomeFlag = 32, IsStarvingFlag = 64, AsksToVouchFlag = 128;
 
     public ulong Operation { get; private init; }
 
@@ -73,6 +74,9 @@ public readonly ref struct ReadMessage
     /// <summary>Set if the update has been preempted so often that the replica should pause its plain writes.</summary>
     public bool IsStarving { get; private init; }
 
+    /// <summary>Set if the sender counts the replica's attempt toward a quorum that it is not part of itself.</summary>
+    public bool AsksToVouch { get; private init; }
+
     /// <summary>
     /// Set if the sender wants to know whether the replica has ever had an attempt of the request. It is the version of
     /// a plain write, and otherwise lies before the request's start.
@@ -91,14 +95,14 @@ public readonly ref struct ReadMessage
     public static void WriteBody(
         ByteWriter body, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key,
         RequesterWatermarks? watermarks = null, bool checksFlush = false, bool isRetry = false,
-        Version outcomeSince = default, bool isStarving = false)
+        Version outcomeSince = default, bool isStarving = false, bool asksToVouch = false)
     {
         body.WriteUInt64(operation);
         body.WriteByte(keyspace);
         body.WriteByte((byte)((wantsData ? WantsDataFlag : 0) | (watermarks is null ? 0 : ReportsWatermarksFlag)
             | (watermarks?.Proven > 0 ? HasWatermarksFlag : 0) | (checksFlush ? ChecksFlushFlag : 0)
             | (isRetry ? IsRetryFlag : 0) | (outcomeSince.IsNone ? 0 : ChecksOutcomeFlag)
-            | (isStarving ? IsStarvingFlag : 0)));
+            | (isStarving ? IsStarvingFlag : 0) | (asksToVouch ? AsksToVouchFlag : 0)));
         body.WriteBlob(key);
         if (watermarks is { Proven: > 0 } reported)
         {
@@ -131,6 +135,7 @@ public readonly ref struct ReadMessage
             ChecksFlush = (flags & ChecksFlushFlag) != 0,
             IsRetry = (flags & IsRetryFlag) != 0,
             IsStarving = (flags & IsStarvingFlag) != 0,
+            AsksToVouch = (flags & AsksToVouchFlag) != 0,
             Key = reader.ReadBlob(),
             Watermarks = (flags & HasWatermarksFlag) != 0
                 ? new RequesterWatermarks(reader.ReadUInt64(), reader.ReadUInt64())
@@ -144,12 +149,13 @@ public readonly ref struct ReadMessage
 /// <summary>
 /// A replica's reply to a read: <c>operation u64 | status u8 | in sync u8 | has data u8 | digest u64 | version 16 | row
 /// blob</c>. An absent row has digest 0 and no version. The reply to a <see cref="ReadMessage.OutcomeSince"/> has
-/// <see cref="AbsentReplicas"/> in the low 16 bits of the digest, <see cref="HasSuccessor"/> in the next, and a version
-/// only if <see cref="IsInRow"/>.
+/// <see cref="AbsentReplicas"/> in the low 16 bits of the digest, <see cref="HasSuccessor"/> in the next,
+/// <see cref="WaivedReplicas"/> from bit 32 on, and a version only if <see cref="IsInRow"/>.
 /// </summary>
 public readonly ref struct ReadReply
 {
     private const ulong SuccessorFlag = 1 << 16;
+    private const int WaivedShift = 32;
 
     public ulong Operation { get; private init; }
 
@@ -175,6 +181,10 @@ public readonly ref struct ReadReply
 
     /// <summary>The replicas that are down or stalled, and were silent since the request began.</summary>
     public ReplicaSet AbsentReplicas => new(Status == ReadStatus.AlreadyApplied ? (ushort)Digest : default);
+
+    /// <summary>The replicas that the sender has reported as absent to earlier checks of the attempt.</summary>
+    public ReplicaSet WaivedReplicas =>
+        new(Status == ReadStatus.AlreadyApplied ? (ushort)(Digest >> WaivedShift) : default);
 
     /// <summary>Whether the sender has had another request that was built on the attempt.</summary>
     public bool HasSuccessor => Status == ReadStatus.AlreadyApplied && (Digest & SuccessorFlag) != 0;
@@ -214,10 +224,10 @@ public readonly ref struct ReadReply
 
     public static void WriteAlreadyApplied(
         PeerBuffer to, ushort partition, ulong operation, ReadOnlySpan<byte> answer, ReplicaSet absent = default,
-        Version includingRow = default, bool hasSuccessor = false)
+        Version includingRow = default, bool hasSuccessor = false, ReplicaSet waived = default)
     {
         ByteWriter body = Header(to, partition, operation, ReadStatus.AlreadyApplied, isInSync: true, withData: false);
-        body.WriteUInt64(absent.Bits | (hasSuccessor ? SuccessorFlag : 0));
+        body.WriteUInt64(absent.Bits | (hasSuccessor ? SuccessorFlag : 0) | ((ulong)waived.Bits << WaivedShift));
         body.WriteVersion(includingRow);
         body.WriteBlob(answer);
         to.End();

@@ -13,6 +13,15 @@ internal enum CheckedOutcome
     Committed,
     NotCommitted,
 
+    /// <summary>A quorum of other replicas has an attempt. They must be asked again, and vouch for it.</summary>
+    CommittedElsewhere,
+
+    /// <summary>
+    /// No attempt was committed unless silent replicas have it, but they could still read it from a peer's row. The
+    /// quorum's row must be written back before they can be ignored.
+    /// </summary>
+    StillReadable,
+
     /// <summary>Unreachable replicas may have applied the request.</summary>
     Unknown,
 }
@@ -28,8 +37,9 @@ internal enum CheckedOutcome
 /// that attempt and accepted another request instead. Replicas that have different attempts do not add up, because each
 /// attempt ran on another value. So the replicas are counted by their <see cref="RecordedReply"/>.
 /// <para>
-/// A replica that this node has seen as down since before the request cannot have formed a quorum with this node. It
-/// may still be running behind a network partition, and may have formed a quorum with other replicas.
+/// The check ignores silent replicas if nobody has seen an attempt on a quorum that includes them
+/// (<see cref="PeerContacts"/>). The request then runs again, so nobody may see that quorum later either.
+/// sim/models/README.md lists the rules that ensure both, with a history for each.
 /// </para>
 /// <para>
 /// If the request is itself a plain write, its first attempt has recorded no ID. The replicas then look for its version
@@ -47,13 +57,18 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     private ReplicaSet _unreachable; // down since before the request
     private ReplicaSet _absentForPeers; // absent since the request began, for every peer that holds an attempt
     private ReplicaSet _withSuccessor; // peers that have had another request on top of an attempt
+    private ReplicaSet _waived; // a holder has allowed an earlier check to ignore them
     private ReplicaSet _ignored; // the result relies on their silence
     private bool _isInSomeRow; // some replica's current row still has an attempt
+    private bool _isInPeerRow;
 
     private readonly record struct Attempt(byte[] Recorded, ReplicaSet Holders);
 
     /// <summary>The Paxos ballot of the check: the replicas were asked to promise to reject older versions.</summary>
     public Version Promise { get; private set; }
+
+    /// <summary>Whether the replicas are asked to vouch (<see cref="PeerContacts.Vouch"/>).</summary>
+    public bool AsksToVouch { get; set; }
 
     /// <summary>The version of the local row when it was last counted.</summary>
     public Version LocalVersion { get; private set; }
@@ -61,8 +76,8 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     /// <summary>The record of the attempt that a quorum had, or null.</summary>
     public byte[]? CommittedAttempt => Committed.Recorded;
 
-    /// <summary>The replicas that had that attempt.</summary>
-    public ReplicaSet CommittedHolders => Committed.Holders;
+    /// <summary>The replicas that had that attempt, and may count toward its quorum.</summary>
+    public ReplicaSet CommittedHolders => Committed.Holders.Except(_waived);
 
     /// <summary>Whether the result relies on the silence of a replica.</summary>
     public bool HasIgnoredReplica => !_ignored.IsEmpty;
@@ -72,12 +87,14 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
 
     /// <summary>
     /// Whether a replica that the check has ignored has sent a message since. It may then have formed a quorum with a
-    /// replica whose row still had an attempt.
+    /// replica whose row still had an attempt. A newer promise may be for a check that has heard from it.
     /// </summary>
     public bool HasSilenceEnded
     {
         get
         {
+            if (HasIgnoredReplica && operation.Shard.Promises.Of(operation.RecordKey) > Promise)
+                return true;
             foreach (int replica in _isInSomeRow ? _ignored : ReplicaSet.Empty)
             {
                 if (replica >= operation.Replicas.Length
@@ -115,7 +132,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         {
             foreach (Attempt attempt in _attempts)
             {
-                if (_rule.IsMetBy(attempt.Holders.Or(PresumedHolderOf(attempt))))
+                if (_rule.IsMetBy(attempt.Holders.Except(_waived).Or(PresumedHolderOf(attempt))))
                     return attempt;
             }
             return default;
@@ -153,10 +170,10 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         int local = operation.LocalIndex;
         (_rule, _requestId) = (rule, requestId);
         _since = operation.Map.Level >= ClusterLevel.RememberedWrites ? VersionBeforeStart() : Version.None;
-        _applied = _notApplied = _failed = _unreachable = _withSuccessor = ReplicaSet.Empty;
+        _applied = _notApplied = _failed = _unreachable = _withSuccessor = _waived = ReplicaSet.Empty;
         _absentForPeers = ReplicaSet.FirstN(operation.Replicas.Length);
         _attempts.Clear();
-        _isInSomeRow = false;
+        _isInSomeRow = _isInPeerRow = false;
         Promise = stamp;
         for (int replica = 0; replica < operation.Replicas.Length; replica++)
         {
@@ -170,7 +187,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
                     operation.Shard.Outbox.Immediate(node), operation.Request.Partition, operation.Id,
                     operation.Request.Keyspace, wantsData: true,
                     operation.Request.Key, stamp, requestId, checksFlush, isRetry: operation.ReportsRetry,
-                    outcomeSince: _since, isStarving: operation.IsStarving);
+                    outcomeSince: _since, isStarving: operation.IsStarving, asksToVouch: AsksToVouch);
             else if (requestId.HasTime && operation.Shard.Hints.IsDownSince(node, BeganMicros(requestId)))
                 _unreachable = _unreachable.With(replica);
             else
@@ -214,12 +231,18 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         // A peer that has lost the end of its log cannot tell by its own clock which writes preceded its restart.
         bool mayHaveRestarted = !operation.PlainVersion.IsNone && operation.Shard.InDoubt.WasDownSince(
             from, operation.HasSentPlainWrite ? operation.PlainVersion : BeforeSkew(operation.PlainVersion.Stamp));
-        Count(replica, reply.Answer, reply.Status == ReadStatus.Answered && !mayHaveRestarted, reply.Row);
+        // A peer that is catching up may have lost an update. For a plain write, ReplacedWrites has considered that.
+        bool mayHaveLost = operation.PlainVersion.IsNone
+            && !operation.CountsTowardQuorum(replica, reply.IsInSync, reply.IsLocallyInSync);
+        bool isRead = reply.Status == ReadStatus.Answered && !mayHaveLost && !mayHaveRestarted;
+        Count(replica, reply.Answer, isRead, reply.Row);
         if (_applied.Contains(replica))
             _absentForPeers = mayHaveRestarted ? ReplicaSet.Empty : _absentForPeers.And(reply.AbsentReplicas);
         if (reply.HasSuccessor)
             _withSuccessor = _withSuccessor.With(replica);
+        _waived = _waived.Or(reply.WaivedReplicas);
         _isInSomeRow |= reply.IsInRow;
+        _isInPeerRow |= reply.IsInRow;
         return Decide();
     }
 
@@ -228,6 +251,13 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         foreach (int replica in Undecided.Except(_failed).Except(_unreachable).Without(operation.LocalIndex))
             operation.Shard.Stalls.Watch(operation.Replicas[replica]);
         return Decide();
+    }
+
+    /// <summary>Keeps the late answers of the ignored replicas from completing reads that are in progress.</summary>
+    public void DiscardLateAnswers()
+    {
+        foreach (int replica in _ignored.And(ReplicaSet.FirstN(operation.Replicas.Length)))
+            Contacts.OnIgnored(operation.Replicas[replica], operation.RecordKey);
     }
 
     /// <summary>Recounts the local replica, which has given no promise and may have accepted writes since.</summary>
@@ -245,6 +275,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         bool isRead = found is FindOutcome.Found or FindOutcome.NotFound;
         if (shard.ReplacedRequests.TryFind(operation.RecordKey, row, _requestId, out byte[] remembered))
         {
+            _waived = _waived.Or(shard.ReplacedRequests.WaivedFor(operation.RecordKey, _requestId, remembered));
             if (remembered.Length == 0 && ArchivedRequestIds.IsClientRequest(_requestId))
                 _failed = _failed.With(local); // the ID was archived before its row was replaced
             else if (shard.ReplacedRequests.WasReplacedWhileCatchingUp(operation.RecordKey, row, _requestId))
@@ -300,25 +331,33 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     private CheckedOutcome Decide()
     {
         CountLocal();
-        if (CommittedAttempt is not null)
-            return CheckedOutcome.Committed;
-        ReplicaSet undecided = Undecided;
         _ignored = ReplicaSet.Empty;
+        if (CommittedAttempt is not null)
+            return NeedsVouching ? CheckedOutcome.CommittedElsewhere : CheckedOutcome.Committed;
+        ReplicaSet undecided = Undecided;
         bool mayBeCommitted = MayBeCommitted(new Attempt([], ReplicaSet.Empty), undecided); // nobody has reported it
         foreach (Attempt attempt in _attempts)
             mayBeCommitted |= MayBeCommitted(attempt, undecided);
-        return !mayBeCommitted ? CheckedOutcome.NotCommitted
-            : undecided.Except(_failed).Except(_unreachable).IsEmpty ? CheckedOutcome.Unknown
-            : CheckedOutcome.Waiting;
+        bool isComplete = undecided.Except(_failed).Except(_unreachable).IsEmpty;
+        if (mayBeCommitted)
+            return isComplete ? CheckedOutcome.Unknown : CheckedOutcome.Waiting;
+        return HasIgnoredReplica && _isInPeerRow ? CheckedOutcome.StillReadable : CheckedOutcome.NotCommitted;
     }
+
+    /// <summary>
+    /// Whether the check has combined replicas that may not have heard from each other. A later check would not learn
+    /// that from this node, because it is not a holder.
+    /// </summary>
+    private bool NeedsVouching => !AsksToVouch && operation.Map.Level >= ClusterLevel.RememberedWrites
+        && !CommittedHolders.Contains(operation.LocalIndex) && _rule.IsMetBy(CommittedHolders);
 
     private bool MayBeCommitted(Attempt attempt, ReplicaSet undecided)
     {
-        if (!MayBeQuorum(attempt.Holders.Or(undecided.Except(_unreachable))))
+        if (!_rule.IsMetBy(attempt.Holders.Or(undecided)))
             return false;
-        if (!AreCutOffFrom(attempt, undecided))
+        if (_rule.IsMetBy(attempt.Holders) || !AreCutOffFrom(attempt, undecided))
             return true;
-        _ignored = undecided.Except(_unreachable);
+        _ignored = undecided;
         return false;
     }
 
@@ -330,7 +369,8 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     {
         bool isOnlyHere = attempt.Holders.Without(operation.LocalIndex).IsEmpty;
         // Only this node's copy of a successor can be retracted, so the peers' copies must not be able to commit it.
-        if (_rule.IsMetBy(undecided.Or(_withSuccessor))
+        if (_rule.IsMetBy(undecided.Or(_withSuccessor.And(attempt.Holders)))
+            || Contacts.HasVouchedSince(operation.RecordKey, _requestId, StampBefore(attempt))
             || !(isOnlyHere || undecided.Except(_absentForPeers).IsEmpty))
             return false;
         foreach (int replica in undecided.Except(_unreachable))
@@ -347,7 +387,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     }
 
     private bool IsSilentSince(ushort node, ulong stamp) =>
-        Contacts.IsSilentSince(node, operation.Request.Partition, _requestId, stamp);
+        Contacts.IsSilentSince(node, operation.RecordKey, _requestId, stamp);
 
     /// <summary>
     /// Returns a timestamp that this shard's clock had reached when an attempt arrived. If another node has sent the
@@ -358,9 +398,4 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         && !(RecordedReply.StampOf(attempt.Recorded) >= BeganStamp)
             ? VersionBeforeStart().Stamp
             : BeganStamp;
-
-    private bool MayBeQuorum(ReplicaSet holders) =>
-        holders.Without(operation.LocalIndex).IsEmpty
-            ? _rule.IsMetBy(holders) || _rule.IsMetBy(_unreachable)
-            : _rule.IsMetBy(holders.Or(_unreachable));
 }

@@ -1,3 +1,4 @@
+using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Transactions.Commits;
@@ -14,7 +15,8 @@ namespace Torc.Node.Replication.Paxos;
 /// <remarks>
 /// A third party can combine this replica's answer with that of a silent peer: a reader that is not a replica, or the
 /// coordinator of a transaction, even on another shard of this node. This replica then vouches for its row, which
-/// counts as contact with all replicas for the requests in that row.
+/// counts as contact with all replicas for the requests in that row. The outcome check of a node that lacks the
+/// attempt is such a third party too, to which this replica vouches for the entire key.
 /// </remarks>
 internal sealed class PeerContacts(ShardForPaxos shard)
 {
@@ -24,10 +26,16 @@ internal sealed class PeerContacts(ShardForPaxos shard)
     /// <summary>The slot for messages that may concern any partition.</summary>
     private const int AnyPartition = PartitionSlots;
 
-    private const int RequestSlots = 4096;
+    private const int RequestSlots = 4096, KeySlots = 256;
 
     private ulong[]?[] _stamps = []; // by node ID and slot; null if this process has not heard from the node
     private readonly ulong[] _vouchedStamps = new ulong[RequestSlots];
+    private readonly ulong[] _vouchedKeyStamps = new ulong[KeySlots];
+    private readonly long[] _ignoredByKey = new long[KeySlots]; // values of IgnoredCount
+    private readonly Dictionary<ushort, long> _ignoredByNode = [];
+
+    /// <summary>The number of calls of <see cref="OnIgnored"/>.</summary>
+    public long IgnoredCount { get; private set; }
 
     /// <summary>
     /// A timestamp that is below the next one that this shard issues. The clock's latest timestamp would not do,
@@ -90,19 +98,51 @@ internal sealed class PeerContacts(ShardForPaxos shard)
     }
 
     /// <summary>
-    /// Whether a node has sent nothing about a partition, and this replica has not vouched for a request, since the
-    /// clock reached a timestamp.
+    /// Whether a node has sent nothing about a key's partition, and this replica has not vouched for a request, since
+    /// the clock reached a timestamp.
     /// </summary>
-    public bool IsSilentSince(ushort node, ushort partition, RequestId id, ulong stamp)
+    public bool IsSilentSince(ushort node, in RecordKey key, RequestId id, ulong stamp)
     {
-        int slot = partition % PartitionSlots;
-        return _vouchedStamps[SlotOf(id)] < stamp
+        int slot = key.Partition % PartitionSlots;
+        return !HasVouchedSince(key, id, stamp)
             && (!HasHeardFrom(node) || Math.Max(_stamps[node]![slot], _stamps[node]![AnyPartition]) < stamp);
     }
 
-    /// <summary>Whether a node is down or stalled, and <see cref="IsSilentSince"/> holds.</summary>
-    public bool IsAbsentSince(ushort node, ushort partition, RequestId id, ulong stamp) =>
-        IsAbsent(node) && IsSilentSince(node, partition, id, stamp);
+    /// <summary>
+    /// Returns the replicas that a peer's check of a request may ignore, because they are down or stalled, and silent.
+    /// There are none while this node runs the request too, because a late answer could still commit its attempt.
+    /// </summary>
+    /// <param name="key">The request's key.</param>
+    /// <param name="id">The request's ID.</param>
+    /// <param name="since">See <see cref="ReadMessage.OutcomeSince"/>.</param>
+    public ReplicaSet AbsentReplicasFor(in RecordKey key, RequestId id, Version since)
+    {
+        ReplicaSet absent = ReplicaSet.Empty;
+        ReadOnlySpan<ushort> members = shard.View.Map!.MembersOf(key.Partition);
+        for (int replica = 0; replica < members.Length; replica++)
+        {
+            if (IsAbsent(members[replica]) && IsSilentSince(members[replica], key, id, since.Stamp))
+                absent = absent.With(replica);
+        }
+        return absent.IsEmpty || shard.IsRunning(Promises.DbKeyHashOf(key), id) ? ReplicaSet.Empty : absent;
+    }
+
+    /// <summary>Vouches for all requests of a key, because an attempt includes the requests it was built on.</summary>
+    public void Vouch(in RecordKey key) => _vouchedKeyStamps[Promises.DbKeyHashOf(key) % KeySlots] = StampOfContact;
+
+    public bool HasVouchedSince(in RecordKey key, RequestId id, ulong stamp) =>
+        Math.Max(_vouchedStamps[SlotOf(id)], _vouchedKeyStamps[Promises.DbKeyHashOf(key) % KeySlots]) >= stamp;
+
+    /// <summary>Records that a check, here or on a peer, relies on a node's silence toward this shard.</summary>
+    public void OnIgnored(ushort node, in RecordKey key)
+    {
+        _ignoredByNode[node] = ++IgnoredCount;
+        _ignoredByKey[Promises.DbKeyHashOf(key) % KeySlots] = IgnoredCount;
+    }
+
+    /// <summary>Whether a node may have been ignored for a key since <see cref="IgnoredCount"/> had a value.</summary>
+    public bool WasIgnoredSince(ushort node, ulong dbKeyHash, long count) => IgnoredCount > count
+        && _ignoredByKey[dbKeyHash % KeySlots] > count && _ignoredByNode.GetValueOrDefault(node) > count;
 
     private void OnVouched(in RowView row)
     {

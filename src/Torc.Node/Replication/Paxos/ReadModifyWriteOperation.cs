@@ -83,6 +83,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         /// <summary>An attempt may have been committed, so the quorum read looks for the request ID.</summary>
         Unknown,
 
+        /// <summary>See <see cref="CheckedOutcome.StillReadable"/>. The next quorum read ends this state.</summary>
+        StillReadable,
+
         /// <summary>None was committed below the version that replicas promised to the outcome check.</summary>
         NoneBelowCheck,
 
@@ -135,6 +138,10 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     private bool IsKnownUncommitted => _earlier != EarlierOutcome.Unknown;
 
+    /// <summary>Whether the outcome check has found a commit, and its promise still holds.</summary>
+    protected bool HoldsCheckedCommit =>
+        _earlier == EarlierOutcome.NoneBelowCheck && _outcomeCheck.CommittedAttempt is not null;
+
     /// <summary>
     /// No other node can be running the request: it is a superseded write that cannot be hedged, or a local client's
     /// recent first attempt. A forwarded update can be retried at any time, because its sender may find the link broken.
@@ -178,6 +185,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _expired = default;
         _earlier = EarlierOutcome.Unknown;
         _hasCheckedOutcome = false;
+        _outcomeCheck.AsksToVouch = false;
         _overridesSilence = false;
         _isUnrecorded = false;
         _batch.Clear();
@@ -252,8 +260,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     protected override void OnRead(in RowView row)
     {
+        bool isStillReadable = _earlier == EarlierOutcome.StillReadable;
+        if (isStillReadable)
+            _earlier = EarlierOutcome.Unknown;
         if (row.MaxVersion >= _promise)
             RetryAbove(row.MaxVersion);
+        else if (isStillReadable && !TryFindAttempt(row, out _))
+            RewriteAndRetry(row);
         else if (_earlier == EarlierOutcome.NoneBelowCheck && _outcomeCheck.HasSilenceEnded)
             RetryAbove(_promise); // without the check's promise, its result no longer counts
         else if (!IsKnownUncommitted && MayHaveLostAttempt(row))
@@ -261,7 +274,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         else if (WouldRewriteRemoteRow(row))
             Wait();
         else if (Shard.Chunks.NeedsLoad(Request, row))
-            AdoptChunkedRow(row);
+            RewriteAndRetry(row);
         else if (!TryDelegateExpiry(row))
             OnReady(row, _promise);
     }
@@ -297,22 +310,47 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     }
 
     /// <summary>
-    /// Adopts another replica's newer chunked row (a large value stored in pieces), and then retries. The chunks can be
-    /// loaded only after the row is stored here. This replica has promised to reject the row's own version, so the row
-    /// is rewritten at the promised version.
+    /// Writes the quorum's row back at the promised version without running the command, and then retries. That removes
+    /// an uncommitted attempt from the peers' rows. It also adopts another replica's newer chunked row (a large value
+    /// stored in pieces), whose chunks can be loaded only after the row is stored here, and whose own version this
+    /// replica has promised to reject.
     /// </summary>
-    private void AdoptChunkedRow(in RowView row)
+    private void RewriteAndRetry(in RowView row)
     {
-        LargeEdit edit = RowWriter.Rewrite(Delta, _promise, row)!;
+        Delta.Clear();
+        LargeEdit? edit = RowWriter.Rewrite(Delta, _promise, row);
+        _expired = default;
         AppliedRequests.Write(Shard, Request, row, null, _requestIds);
         MarkAsRewrite(row, _promise);
         // An active-active database also records which writes this one was built on, to detect conflicts.
         Shard.Conflicts.WriteLineage(Request, row, _promise, isChange: false, _requestIds);
+        if (edit is null)
+            WriteBackWholeRow();
+        else
+            WriteBackAsEdit(row, edit);
+        Wait();
+    }
+
+    private void WriteBackWholeRow()
+    {
+        _row.Clear();
+        AddRequestIds(_promise);
+        DecodeDelta(Request, _promise, _row, out RowView newRow);
+        if (Shard.ApplyReplicated(RecordKey, newRow, CompletedRead).Outcome != ApplyOutcome.Applied)
+            return;
+        foreach (ushort node in Replicas)
+        {
+            if (node != Shard.View.Self && Shard.View.IsUp(node))
+                Shard.ReplicaRequests.SendRow(node, RecordKey, newRow);
+        }
+    }
+
+    private void WriteBackAsEdit(in RowView row, LargeEdit edit)
+    {
         edit.AddRequestIds(_promise, _requestIds.Written, out RowView newRow);
         PreviousWrite previous = LastWriter.Describe(Shard, row, newRow, Version.None, edit, _difference);
         if (Shard.ApplyReplicated(RecordKey, newRow, CompletedRead).Outcome == ApplyOutcome.Applied)
             WritePhase.SendAhead(_promise, previous);
-        Wait();
     }
 
     /// <summary>Records that the row is written back unchanged, so that WATCH does not see a modification.</summary>
@@ -388,11 +426,27 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Phase = UpdatePhase.Local;
         if (outcome == CheckedOutcome.Committed)
             OnCommitted(_outcomeCheck.CommittedAttempt!);
+        else if (outcome == CheckedOutcome.CommittedElsewhere)
+            CheckWithVouching();
+        else if (outcome == CheckedOutcome.StillReadable)
+            ReadForRewrite();
         else if (outcome == CheckedOutcome.Unknown || WasFlushed // a flush erases the replicas' request IDs
             || MayHaveMissedQuorum(_outcomeCheck.HasOtherHolders))
             AnswerResultLost();
         else
             RunAfterCheck();
+    }
+
+    private void CheckWithVouching()
+    {
+        _outcomeCheck.AsksToVouch = true;
+        CheckOutcome();
+    }
+
+    private void ReadForRewrite()
+    {
+        _earlier = EarlierOutcome.StillReadable;
+        RetryAbove(Version.None);
     }
 
     /// <summary>
@@ -403,6 +457,11 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     {
         if (TryContinueAfterCommit(recorded, _outcomeCheck.CommittedHolders))
         {
+            if (!RuleOf(QuorumLevel).IsMetBy(_outcomeCheck.CommittedHolders))
+            {
+                RunAfterCheck(); // the commit is only presumed, and another attempt may still take its place
+                return;
+            }
             _earlier = EarlierOutcome.None;
             RetryAbove(Version.None);
             return;
@@ -417,12 +476,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     }
 
     /// <summary>
-    /// Continues after a check that found no committed attempt. If another node can still commit one, the result holds
-    /// only under the check's promise, so the quorum read uses that promise.
+    /// Continues after a check that found no attempt on a quorum. If another node can still commit one, the result
+    /// holds only under the check's promise, so the quorum read uses that promise.
     /// </summary>
     private void RunAfterCheck()
     {
         _hasCheckedOutcome = true;
+        _outcomeCheck.DiscardLateAnswers();
         _earlier = _outcomeCheck.AreAllAttemptsGone && IsOnlyCoordinator
             ? EarlierOutcome.None
             : EarlierOutcome.NoneBelowCheck;
@@ -442,8 +502,10 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     private void RetractOverriddenAttempt()
     {
-        if (_overridesSilence)
-            Shard.ReplacedRequests.Retract(RecordKey, Request.RequestId);
+        if (!_overridesSilence)
+            return;
+        Shard.ReplacedRequests.Retract(RecordKey, Request.RequestId);
+        _outcomeCheck.DiscardLateAnswers(); // for the reads that have begun since the check
         _overridesSilence = false;
     }
 

@@ -1,3 +1,4 @@
+using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Replication.TombstoneGc;
 using Torc.Storage;
@@ -32,6 +33,8 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
     /// <param name="Position">The entry's place in its row's list.</param>
     private readonly record struct Record(byte[] Answer, long UntilMicros, ReplacedRow? Row, int Position)
     {
+        public ReplicaSet Waived { get; init; }
+
         public bool IsRetracted => Position >= Row?.RetractedFrom;
 
         public bool HasSuccessor => Position < Row?.LastPosition;
@@ -102,6 +105,23 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
         if (_answers.GetValueOrDefault((Promises.DbKeyHashOf(key), id)) is { Row: { } row } known)
             row.RetractedFrom = Math.Min(row.RetractedFrom, known.Position);
     }
+
+    /// <summary>
+    /// Records that a peer's check may ignore some replicas, and run the request again. This replica's copy of the
+    /// attempt must then never form a quorum with them.
+    /// </summary>
+    public void Waive(in RecordKey key, RequestId id, ReadOnlySpan<byte> recorded, ReplicaSet replicas)
+    {
+        Add(key, new RowRequestEntry(id, _wallMs, recorded)); // a plain write has no entry yet
+        (ulong, RequestId) name = (Promises.DbKeyHashOf(key), id);
+        _answers[name] = _answers[name] with { Waived = _answers[name].Waived.Or(replicas) };
+    }
+
+    /// <summary>Returns the replicas that <see cref="Waive"/> was called with for an attempt.</summary>
+    public ReplicaSet WaivedFor(in RecordKey key, RequestId id, ReadOnlySpan<byte> recorded) =>
+        _answers.TryGetValue((Promises.DbKeyHashOf(key), id), out Record known) && recorded.SequenceEqual(known.Answer)
+            ? known.Waived
+            : ReplicaSet.Empty;
 
     /// <summary>Finds a request in an older row that <see cref="OnOverwritten"/> would remember.</summary>
     public bool TryFindOverwritten(
@@ -187,6 +207,17 @@ internal sealed class ReplacedRequests(GcWatermarks gcWatermarks, long lifeMicro
 
     /// <summary>Whether a request began before this process, whose predecessor may have remembered it.</summary>
     public bool PredatesStart(RequestId id) => id.Number <= _startStamp;
+
+    /// <summary>
+    /// Called when a replica has caught up. If it has lost its log, its clock may have started behind the IDs that it
+    /// had stored, and only the copied rows have advanced it.
+    /// </summary>
+    public void OnCaughtUp(ulong stamp, int clockSkewMsMax)
+    {
+        ulong skew = (2 * (ulong)clockSkewMsMax) << Version.CounterBits;
+        if (_startStamp is not (0 or ulong.MaxValue))
+            _startStamp = Math.Clamp(stamp, _startStamp, _startStamp + skew);
+    }
 
     /// <summary>
     /// Forgets a first attempt that no replica has stored. If a retry has replaced the entry, it is kept: a retry's

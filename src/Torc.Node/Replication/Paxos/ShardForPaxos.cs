@@ -78,6 +78,9 @@ internal sealed class ShardForPaxos(Shard shard) : ShardCore(shard)
     public bool IsWriting(ulong dbKeyHash) =>
         Shard.For.Quorum.OverlappingWrites.LastOf(dbKeyHash) is not null
         || Shard.KeyGate.HolderOf(dbKeyHash) is not null;
+    // Whether this node is coordinating a request, as a plain write or as an update.
+    public bool IsRunning(ulong dbKeyHash, RequestId id) => Shard.For.Quorum.OverlappingWrites.Contains(dbKeyHash, id)
+        || Shard.KeyGate.HolderOf(dbKeyHash)?.Request.RequestId == id;
     public void OnDamagedRecord(ushort partition) => Shard.OnDamagedRecord(partition);
     // Runs the request here, or forwards it to its coordinator.
     public void Route(Request request, int coordinator = Router.None) => Shard.Route(request, coordinator);

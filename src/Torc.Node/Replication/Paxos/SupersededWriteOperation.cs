@@ -116,7 +116,8 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
 
     protected override bool TryFindAttempt(scoped in RowView row, out ReadOnlySpan<byte> recorded)
     {
-        recorded = _committed ?? (IsFirstAttempt(row) ? AppliedRequests.RecordOfPlainWrite(first.Version) : null);
+        byte[]? committed = _isPresumed && !HoldsCheckedCommit ? null : _committed;
+        recorded = committed ?? (IsFirstAttempt(row) ? AppliedRequests.RecordOfPlainWrite(first.Version) : null);
         return !recorded.IsEmpty || base.TryFindAttempt(row, out recorded);
     }
 

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Torc.Core.Rows;
 
 namespace Torc.Node.Replication.Quorum;
 
@@ -36,6 +37,15 @@ internal sealed class OverlappingWrites
     }
 
     public WriteOperation? LastOf(ulong dbKeyHash) => _last.GetValueOrDefault(dbKeyHash);
+
+    /// <summary>Whether the ID is derived from the version of a listed write.</summary>
+    public bool Contains(ulong dbKeyHash, RequestId id)
+    {
+        WriteOperation? write = LastOf(dbKeyHash);
+        while (write is not null && write.PlainId != id)
+            write = write.Previous;
+        return write is not null;
+    }
 
     /// <summary>Returns the last write that overwrites the given one, or null if there is none.</summary>
     public WriteOperation? FindLastOverwriteOf(WriteOperation write)

@@ -1,3 +1,4 @@
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
@@ -81,6 +82,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     private QuorumRule _rule;
     private ReplicaSet _asked, _skipped;
     private long _startedMicros;
+    private long _ignoredCount; // PeerContacts.IgnoredCount when the local row was read
     private int _siteRoundTripMs; // to the farthest replica that was asked
 
     /// <summary>Clears the state of the previous read.</summary>
@@ -132,6 +134,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _checksFlush = checksFlush;
         _isRetry = isRetry;
         _idsWithRequest = null;
+        _ignoredCount = Shard.PeerContacts.IgnoredCount;
         _local.Clear();
         _isHeaderOnly = local.Large is not null;
         _hasUncovered = false;
@@ -150,6 +153,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _local.Clear();
         _local.Write(_scratch.Written);
         _asksAll = true;
+        _ignoredCount = Shard.PeerContacts.IgnoredCount;
         _watermarks = Shard.ReplicaRequests.GcFence.WatermarksToSend(operation.Map, operation.Request.Partition);
         _isHeaderOnly = false;
         ReplicaSet inSync = operation.InSyncReplicas.With(operation.LocalIndex);
@@ -196,7 +200,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     public void OnReply(ushort from, in ReadReply reply)
     {
         int replica = operation.Replicas.IndexOf(from);
-        if (!_isActive || replica < 0)
+        if (!_isActive || replica < 0 || TryRestartIfIgnored(from))
             return;
         // Restart after a refusal too if this node can no longer coordinate, for example because it has just learned
         // that its peers collected tombstones without it.
@@ -244,7 +248,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     public void OnRepairReply(ushort from, in WriteReply reply)
     {
         int replica = operation.Replicas.IndexOf(from);
-        if (!_isActive || replica < 0)
+        if (!_isActive || replica < 0 || TryRestartIfIgnored(from))
             return;
         if (reply.Status is not (WriteStatus.Applied or WriteStatus.Superseded) && TryEndWithoutRepair())
             return;
@@ -270,6 +274,42 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             return;
         _quorum.RepairAcknowledged(replica, operation.CountsTowardQuorum(replica, reply.IsInSync, reply.IsLocallyInSync));
         Decide();
+    }
+
+    /// <summary>
+    /// Restarts the read if an <see cref="OutcomeCheck"/> has relied on a replica's silence since it began. The
+    /// replica's answer could confirm an attempt whose request has run again.
+    /// </summary>
+    private bool TryRestartIfIgnored(ushort node)
+    {
+        if (!Shard.PeerContacts.WasIgnoredSince(node, operation.DbKeyHash, _ignoredCount))
+            return false;
+        owner.OnPreempted(Version.None);
+        return true;
+    }
+
+    /// <summary>
+    /// Makes this replica report the merged row's requests to an <see cref="OutcomeCheck"/>, which learns only from
+    /// holders that a quorum has been read. Returns false if a check may have been answered already.
+    /// </summary>
+    private bool TryBecomeHolder(in RowView merged)
+    {
+        int local = operation.LocalIndex;
+        if (_quorum.Holders.Contains(local) || !_promise.IsNone || operation.Request.Policy != KeyspacePolicy.Lww
+            || !IsCommitted)
+            return true;
+        RecordKey key = operation.RecordKey;
+        Shard.Rows.Read(key, operation.CompletedRead, Shard.Outbox, out RowView row, out _);
+        if (row.MaxVersion >= _mergedVersion)
+            return row.MaxVersion == _mergedVersion;
+        if (!Shard.Promises.Of(key).IsNone && !IsFullAndDispensable(local))
+            return false;
+        // Local storage has refused the repair.
+        if (merged.HasRequestIds)
+            Shard.ReplacedRequests.Add(key, merged.RequestIds);
+        else
+            Shard.ReplacedWrites.Add(key, merged.BaseVersion);
+        return true;
     }
 
     /// <summary>
@@ -564,7 +604,10 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
                     SendRepairs();
                     if (_fenced.Contains(operation.LocalIndex) && IsCommitted)
                         RepairHere(View(_mergedVersion, _merged));
-                    End(View(_mergedVersion, _merged));
+                    if (TryBecomeHolder(View(_mergedVersion, _merged)))
+                        End(View(_mergedVersion, _merged));
+                    else
+                        owner.OnPreempted(Version.None);
                     return;
                 default:
                     if (NeedsRewrite)

@@ -55,6 +55,7 @@ internal sealed class ShardForQuorum(Shard shard) : ShardCore(shard)
     public ChosenVersions ChosenVersions => Shard.ChosenVersions; // versions known to be committed by Paxos
     // Remembers which requests were applied to rows that have since been overwritten, to detect retries.
     public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests;
+    public ReplacedWrites ReplacedWrites => Shard.ReplacedWrites; // the plain writes that were recently overwritten
     public ReplicaRequests ReplicaRequests => Shard.ReplicaRequests; // serves peers' requests to the local replicas
     public RequestReplies Replies => Shard.Replies; // sends replies to clients and forwarding nodes
     public StallDetector Stalls => Shard.Stalls; // detects unresponsive peers before they count as down

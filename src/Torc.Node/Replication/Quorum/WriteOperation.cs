@@ -48,6 +48,9 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
 
     public bool IsListed { get; set; }
 
+    /// <summary>The request ID that a retry of the sent write would have.</summary>
+    public RequestId PlainId => RequestId.OfWrite(Stamp);
+
     /// <summary>Hints count in a database with sloppy quorums, unless the level or the request forbids it.</summary>
     public override bool HintsCountTowardQuorum =>
         Request.WriteLevel != ConsistencyLevel.All && !Request.NeedsStrictQuorum && Map.IsSloppy(Request.Keyspace);

@@ -528,6 +528,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         switch (shard.Promises.Give(key, promise.Stamp, finished, shard.Outbox, out ColdRead? cold))
         {
             case PromiseOutcome.Given:
+                if (read.AsksToVouch)
+                    shard.PeerContacts.Vouch(key);
                 return TryRead(from, message, read, promise, finished);
             case PromiseOutcome.Preempted:
                 ReadReply.WriteFailure(
@@ -612,22 +614,29 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     private void AnswerAlreadyApplied(
         ushort to, in RecordKey key, in PromiseMessage promise, in RowView row, byte[] answer)
     {
-        ReplicaSet absent = ReplicaSet.Empty;
         Version since = promise.Read.OutcomeSince;
-        ReadOnlySpan<ushort> members = since.IsNone ? [] : shard.View.Map!.MembersOf(key.Partition);
-        for (int replica = 0; replica < members.Length; replica++)
+        RequestId id = promise.RequestId;
+        PeerBuffer buffer = shard.Outbox.WhenDurable(to);
+        if (since.IsNone)
         {
-            if (shard.PeerContacts.IsAbsentSince(members[replica], key.Partition, promise.RequestId, since.Stamp)
-                && !shard.ReplacedWrites.PredatesStart(since)) // an earlier process may have heard from it
-                absent = absent.With(replica);
+            ReadReply.WriteAlreadyApplied(buffer, key.Partition, promise.Read.Operation, answer);
+            return;
         }
-        bool isInRow = !since.IsNone
-            && (row.BaseVersion == since || RowRequestIds.TryFind(row.RequestIds, promise.RequestId, out _));
-        bool isUnknown = !since.IsNone && MayHaveStoredWhileCatchingUp(key, row, promise.RequestId);
+        if (MayHaveStoredWhileCatchingUp(key, row, id))
+            answer = [];
+        bool isInRow = row.BaseVersion == since || RowRequestIds.TryFind(row.RequestIds, id, out _);
+        ReplicaSet absent = shard.ReplacedWrites.PredatesStart(since) // an earlier process may have heard from them
+            ? ReplicaSet.Empty
+            : shard.PeerContacts.AbsentReplicasFor(key, id, since);
         ReadReply.WriteAlreadyApplied(
-            shard.Outbox.WhenDurable(to), key.Partition, promise.Read.Operation, isUnknown ? [] : answer, absent,
+            buffer, key.Partition, promise.Read.Operation, answer, absent,
             includingRow: isInRow ? row.MaxVersion : Version.None,
-            hasSuccessor: !since.IsNone && shard.ReplacedRequests.HasSuccessor(key, row, promise.RequestId));
+            shard.ReplacedRequests.HasSuccessor(key, row, id), shard.ReplacedRequests.WaivedFor(key, id, answer));
+        if (absent.IsEmpty || isInRow || answer.Length == 0)
+            return; // no check relies on this answer to ignore a replica
+        shard.ReplacedRequests.Waive(key, id, answer, absent);
+        foreach (int replica in absent)
+            shard.PeerContacts.OnIgnored(shard.View.Map!.MembersOf(key.Partition)[replica], key);
     }
 
     /// <summary>

@@ -783,6 +783,8 @@ public sealed class Shard
         _syncState.SetInSync(partition, isInSync);
         if (!isInSync)
             Tombstones.OnOutOfSync(partition);
+        else if (View.Map?.IsReplica(partition, View.Self) == true)
+            ReplacedRequests.OnCaughtUp(Clock.Latest, Options.ClockSkewMsMax);
         Emit(new NodeEvent(isInSync ? NodeEventKind.PartitionComplete : NodeEventKind.PartitionIncomplete, partition));
     }
 

@@ -67,6 +67,7 @@ internal sealed class BatchCommit
     private readonly BatchVotes _votes;
     private readonly SiteCommit? _sites; // set if another site may accept the commit as soon as it has voted
     private readonly long _startedMicros, _writerClientId;
+    private readonly long _ignoredCount; // PeerContacts.IgnoredCount at the start
     private readonly bool _isLastRound, _isSecondRound, _isReadOnly;
     private BatchProposal? _proposal; // null once its owner has the result
     private PrepareMode _mode;
@@ -82,6 +83,7 @@ internal sealed class BatchCommit
         _writerClientId = proposal.WriterClientId;
         _isSecondRound = isSecondRound;
         _startedMicros = shard.Now.MonotonicMicros;
+        _ignoredCount = shard.PeerContacts.IgnoredCount;
         _votes = new BatchVotes(shard, proposal.Keys, proposal.Level);
         int timeoutMs = shard.Options.TimeoutMsFor(proposal.IsClientRead, shard.Options.OperationTimeoutMs);
         _deadlineMicros = shard.Deadline(timeoutMs + TransferMs);
@@ -168,6 +170,12 @@ internal sealed class BatchCommit
         BatchPart? part = _votes.Parts.ElementAtOrDefault(vote.Part);
         if (part is not { Vote: null } || part.Node != from || vote.Votes.Length != part.Keys.Count)
             return;
+        if (_mode == PrepareMode.Validate && _phase == Phase.Preparing && WasIgnored(from))
+        {
+            _hasConflict = true;
+            OnPeerDown(from);
+            return;
+        }
         part.Vote = vote;
         // A node that began to catch up after the batch started may have lost its vote along with its log.
         foreach (ServedCatchUp served in vote.CatchUps)
@@ -180,6 +188,20 @@ internal sealed class BatchCommit
             OnOwnVote(vote);
         else if (_phase == Phase.Preparing)
             CountVotes(mayShortenDeadline: true);
+    }
+
+    /// <summary>
+    /// Whether an <see cref="Paxos.OutcomeCheck"/> has relied on a node's silence since the batch began. No lock has
+    /// delayed that check, so the node's vote could confirm an attempt whose request has run again.
+    /// </summary>
+    private bool WasIgnored(ushort node)
+    {
+        foreach (BatchKey key in _proposal!.Keys)
+        {
+            if (_shard.PeerContacts.WasIgnoredSince(node, key.DbKeyHash, _ignoredCount))
+                return true;
+        }
+        return false;
     }
 
     public void OnDecided(bool isCommitted)

@@ -2,6 +2,7 @@ using System.Text;
 using Torc.Base;
 using Torc.Core.Rows;
 using Torc.Core.Topology;
+using Torc.Node;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Shards;
@@ -26,14 +27,17 @@ internal sealed class StagedCluster
     private readonly Defect _defect;
     private Func<int, int, PeerMessageKind, bool> _isDelayed = static (_, _, _) => false;
 
-    public StagedCluster(int[] nodes, Defect defect = Defect.None, bool hasDisks = false, int sites = 1, int shards = 1)
+    public StagedCluster(
+        int[] nodes, Defect defect = Defect.None, bool hasDisks = false, int sites = 1, int shards = 1,
+        NodeOptions? options = null)
     {
         _nodes = nodes;
         _defect = defect;
         StorageOptions? storage = hasDisks ? new() { SegmentBytes = 1 << 18, Durability = Durability.Always } : null;
         Cluster = new LoopCluster(
             nodes.Length, partitions: 4, shards, storage: storage, dataCenters: sites,
-            factor: nodes.Length == 5 ? 5 : 3, options: new() { CommitRecordSweepMs = RecordSweepMs });
+            factor: nodes.Length == 5 ? 5 : 3,
+            options: (options ?? new()) with { CommitRecordSweepMs = RecordSweepMs });
         // Commits can take an extra round trip for UpdateLifetimeMs after startup, so skip that period.
         Cluster.Elapse(int.CreateChecked(Cluster.Options.UpdateLifetimeMs));
         foreach (string key in (string[])["a", "b", "c"])
@@ -88,6 +92,18 @@ internal sealed class StagedCluster
     public void Heal() => Delay(static (_, _, _) => false);
 
     public void LoseDelayed() => _delayed.Clear();
+
+    /// <summary>Holds back all messages in one direction, including heartbeats, so that the sender stalls.</summary>
+    public void Cut(int from, int to) => Cluster.Cut(_nodes[from], _nodes[to]);
+
+    public void Restore(int from, int to) => Cluster.Heal(_nodes[from], _nodes[to]);
+
+    public void RestoreLinks()
+    {
+        foreach (int from in _nodes)
+            Array.ForEach(_nodes, to => Cluster.Heal(from, to));
+        Cluster.Run();
+    }
 
     public void Freeze(int role) => Cluster.Paused = _nodes[role];
 
