@@ -33,6 +33,9 @@ internal sealed class AttemptState
     /// <summary>An earlier attempt may already have applied the write.</summary>
     public bool MayBeApplied { get; set; }
 
+    /// <summary>The sender has reported that another coordinator may have applied the write.</summary>
+    public bool ArrivedAsRetry { get; set; }
+
     public ForwardPurpose Purpose { get; set; }
 
     /// <summary>The version that the client's node chose for a SET (<see cref="Routing.ForwardedSets"/>).</summary>
@@ -122,6 +125,7 @@ internal sealed class AttemptState
         MustFinishHere = false;
         Purpose = ForwardPurpose.Ordinary;
         SenderVersion = Version.None;
+        ArrivedAsRetry = false;
         HasTriedOneRound = false;
         MayBeOvertaken = false;
         FirstEpoch = null;

@@ -394,8 +394,7 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     /// request elsewhere first, the clock has not seen its ID, and that attempt may have a lower version.
     /// </summary>
     private ulong StampBefore(Attempt attempt) =>
-        operation.Request is { Session: null, MayBeApplied: true }
-        && !(RecordedReply.StampOf(attempt.Recorded) >= BeganStamp)
+        operation.Request.Attempt.ArrivedAsRetry && !(RecordedReply.StampOf(attempt.Recorded) >= BeganStamp)
             ? VersionBeforeStart().Stamp
             : BeganStamp;
 }

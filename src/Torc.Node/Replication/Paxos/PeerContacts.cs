@@ -130,8 +130,12 @@ internal sealed class PeerContacts(ShardForPaxos shard)
     /// <summary>Vouches for all requests of a key, because an attempt includes the requests it was built on.</summary>
     public void Vouch(in RecordKey key) => _vouchedKeyStamps[Promises.DbKeyHashOf(key) % KeySlots] = StampOfContact;
 
-    public bool HasVouchedSince(in RecordKey key, RequestId id, ulong stamp) =>
-        Math.Max(_vouchedStamps[SlotOf(id)], _vouchedKeyStamps[Promises.DbKeyHashOf(key) % KeySlots]) >= stamp;
+    public bool HasVouchedSince(in RecordKey key, RequestId id, ulong stamp)
+    {
+        (ulong first, ulong second) = SlotsOf(id);
+        return Math.Min(_vouchedStamps[first], _vouchedStamps[second]) >= stamp
+            || _vouchedKeyStamps[Promises.DbKeyHashOf(key) % KeySlots] >= stamp;
+    }
 
     /// <summary>Records that a check, here or on a peer, relies on a node's silence toward this shard.</summary>
     public void OnIgnored(ushort node, in RecordKey key)
@@ -148,12 +152,24 @@ internal sealed class PeerContacts(ShardForPaxos shard)
     {
         shard.Clock.Observe(row.MaxVersion); // a batch's row is not stored yet
         ulong stamp = StampOfContact;
-        _vouchedStamps[SlotOf(RequestId.OfWrite(row.BaseVersion))] = stamp;
+        OnVouched(RequestId.OfWrite(row.BaseVersion), stamp);
         for (ReadOnlySpan<byte> rest = row.RequestIds; RowRequestIds.TryRead(ref rest, out RowRequestEntry entry);)
-            _vouchedStamps[SlotOf(entry.Id)] = stamp;
+            OnVouched(entry.Id, stamp);
     }
 
-    private static int SlotOf(RequestId id) => (int)(StableHash.Combine(id.Node, id.Number) % RequestSlots);
+    private void OnVouched(RequestId id, ulong stamp)
+    {
+        (ulong first, ulong second) = SlotsOf(id);
+        _vouchedStamps[first] = stamp;
+        _vouchedStamps[second] = stamp;
+    }
+
+    /// <summary>A request has two slots, as in a Bloom filter, because a false match can cause a TIMEOUT.</summary>
+    private static (ulong First, ulong Second) SlotsOf(RequestId id)
+    {
+        ulong hash = StableHash.Combine(id.Node, id.Number);
+        return (hash % RequestSlots, hash / RequestSlots % RequestSlots);
+    }
 
     private bool IsUndecidedHere(in RecordKey key, in RowView row) =>
         row.MaxVersion.Actor.NodeId == shard.View.Self && shard.IsWriting(Promises.DbKeyHashOf(key));

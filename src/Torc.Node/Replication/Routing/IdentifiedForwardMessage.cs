@@ -80,6 +80,7 @@ public static class IdentifiedForwardMessage
         byte kind = reader.ReadByte();
         int attempt = kind & ~HasFirstEpochFlag;
         into.MayBeApplied = attempt is not (0 or OfferCode);
+        into.Attempt.ArrivedAsRetry = into.MayBeApplied;
         into.Attempt.Purpose = attempt == OfferCode ? ForwardPurpose.Offer
             : attempt == HedgeCode ? ForwardPurpose.UnwrittenHedge
             : ForwardPurpose.Ordinary;
