@@ -210,8 +210,8 @@ class Retry:
             return
         if attempt.version == check.ballot and check.in_doubt():
             self.node.memory.contacts.ignore(self.request.key, check.undecided, self.node.network.now)
-            if self.node.follows(Rule.RETRACT):
-                replica.retract(self.request.id)
+        if attempt.version == check.ballot and self.node.follows(Rule.RETRACT):
+            replica.retract(self.request.id)
         self.has_sent = True
         if (yield from replicate(self.node, self.request, row)):
             self.answer(attempt)

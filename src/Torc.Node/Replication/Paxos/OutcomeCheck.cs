@@ -338,10 +338,30 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
         bool mayBeCommitted = MayBeCommitted(new Attempt([], ReplicaSet.Empty), undecided); // nobody has reported it
         foreach (Attempt attempt in _attempts)
             mayBeCommitted |= MayBeCommitted(attempt, undecided);
-        bool isComplete = undecided.Except(_failed).Except(_unreachable).IsEmpty;
         if (mayBeCommitted)
-            return isComplete ? CheckedOutcome.Unknown : CheckedOutcome.Waiting;
+            return ExpectsAnswers ? CheckedOutcome.Waiting : CheckedOutcome.Unknown;
         return HasIgnoredReplica && _isInPeerRow ? CheckedOutcome.StillReadable : CheckedOutcome.NotCommitted;
+    }
+
+    /// <summary>
+    /// Whether a replica may still answer. The key's other commands wait for the check, so it gives up on a frozen or
+    /// hung replica of this data center after a third of the operation's time, as it would at once on a dead one.
+    /// </summary>
+    private bool ExpectsAnswers
+    {
+        get
+        {
+            (ClusterMap map, ShardForPaxos shard) = (operation.Map, operation.Shard);
+            bool isLate = operation.DeadlineMicros < shard.Deadline(shard.Options.OperationTimeoutMs * 2 / 3);
+            foreach (int replica in Undecided.Except(_failed).Except(_unreachable))
+            {
+                ushort node = operation.Replicas[replica];
+                bool isMute = shard.View.IsSilent(node) || shard.View.HasHungDisk(node);
+                if (!isLate || !isMute || map.DataCenterOf(node) != map.DataCenterOf(shard.View.Self))
+                    return true;
+            }
+            return false;
+        }
     }
 
     /// <summary>

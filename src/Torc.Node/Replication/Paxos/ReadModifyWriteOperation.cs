@@ -68,7 +68,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private Version _replyVersion; // of the attempt whose reply is in Reply, or none
     private bool _maySkipRead;
     private bool _hasCheckedOutcome;
-    private bool _overridesSilence; // the latest run replaces an attempt that a silent replica may have
+    private bool _retractsAttempt; // the latest run replaces an attempt that the check found uncommitted
     private bool _isTtlRefused; // by the latest run of the handler
     private bool _isUnrecorded; // the latest write is for a forwarded command, but does not record its ID
     private bool _isCounted; // the command is already in the keyspace statistics
@@ -186,7 +186,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _earlier = EarlierOutcome.Unknown;
         _hasCheckedOutcome = false;
         _outcomeCheck.AsksToVouch = false;
-        _overridesSilence = false;
+        _retractsAttempt = false;
         _isUnrecorded = false;
         _batch.Clear();
         _edit = null;
@@ -502,11 +502,11 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     private void RetractOverriddenAttempt()
     {
-        if (!_overridesSilence)
+        if (!_retractsAttempt)
             return;
         Shard.ReplacedRequests.Retract(RecordKey, Request.RequestId);
         _outcomeCheck.DiscardLateAnswers(); // for the reads that have begun since the check
-        _overridesSilence = false;
+        _retractsAttempt = false;
     }
 
     public override void OnSuperseded(Version winner)
@@ -570,7 +570,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     {
         Phase = UpdatePhase.Local;
         _maySkipRead = false;
-        _overridesSilence = false;
+        _retractsAttempt = false;
         _batch.Clear();
         WritePhase.Reset();
         Shard.Operations.AssignNewId(this);
@@ -755,7 +755,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         if (!isApplied && TryEndIfAttemptMayBeForgotten(row))
             return;
-        _overridesSilence = !isApplied && _earlier == EarlierOutcome.NoneBelowCheck && _outcomeCheck.HasIgnoredReplica;
+        // The rest of a batch then needs no checks of its own, each of which could wait for a distant replica.
+        _retractsAttempt = !isApplied && _hasCheckedOutcome && IsKnownUncommitted
+            && (_outcomeCheck.HasIgnoredReplica || _outcomeCheck.AreAllAttemptsGone);
         bool isAgreed = IsSettled(row, hasRead: last.IsNone, isApplied);
         bool changes = !isApplied && TryRunHandler(row, stamp, out isUnconditionalUpdate);
         if (TryHandleAbandonedRun(maySkipRead: !last.IsNone))

@@ -32,7 +32,7 @@ internal sealed class ReplacedWrites(NodeOptions options, int partitions)
     /// <summary>The second copy of a write that a client waits for arrives within milliseconds.</summary>
     private const int RecentEntriesMax = 4096;
 
-    /// <summary>A write has one timeout for its first attempt, and another for its retries.</summary>
+    /// <summary>A write has one timeout at its coordinator, and another for its hedge.</summary>
     private readonly long _lifeMs = (2L * options.OperationTimeoutMs) + options.ClockSkewMsMax;
 
     private readonly ulong[] _droppedUpTo = new ulong[partitions];

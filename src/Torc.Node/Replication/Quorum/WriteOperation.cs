@@ -198,6 +198,8 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
                 other._laterRetry = update;
         }
         update.Begin(request, isNext: true);
+        if (IsRegistered && !update.IsEnded)
+            update.DeadlineMicros = DeadlineMicros; // the client waits for one timeout in all
         End();
     }
 
