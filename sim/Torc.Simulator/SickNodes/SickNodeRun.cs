@@ -146,8 +146,8 @@ public sealed class SickNodeRun : IDisposable
 
     private bool IsRaceAtOnset(TimedCall call) =>
         _plan is { Load: SharedLoad.Strings, Fault: SickNodeFault.Frozen or SickNodeFault.HungDisk }
-        && call.EndMicros <= _onsetMicros + GraceMicros
-        && call.Error!.Contains("its result is no longer known", StringComparison.Ordinal);
+        && call.Command is "SET" or "INCR" && call.EndMicros <= _onsetMicros + GraceMicros
+        && call.Error!.StartsWith("TIMEOUT", StringComparison.Ordinal);
 
     /// <summary>
     /// Unless it is frozen, the sick node must know its state, and answer within the operation timeout once the grace

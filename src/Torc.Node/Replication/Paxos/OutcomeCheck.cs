@@ -158,6 +158,9 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
     /// </summary>
     public bool AreAllAttemptsGone => !_isInSomeRow && _applied.Or(_notApplied).Count == operation.Replicas.Length;
 
+    /// <summary>The age of an operation from which its check no longer waits for a frozen or hung replica.</summary>
+    public static int PatienceMs(NodeOptions options) => options.OperationTimeoutMs / 3;
+
     /// <summary>Asks all replicas.</summary>
     /// <param name="rule">The quorum that commits an attempt.</param>
     /// <param name="requestId">The request ID.</param>
@@ -345,14 +348,15 @@ internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
 
     /// <summary>
     /// Whether a replica may still answer. The key's other commands wait for the check, so it gives up on a frozen or
-    /// hung replica of this data center after a third of the operation's time, as it would at once on a dead one.
+    /// hung replica of this data center after <see cref="PatienceMs"/>, as it would at once on a dead one.
     /// </summary>
     private bool ExpectsAnswers
     {
         get
         {
             (ClusterMap map, ShardForPaxos shard) = (operation.Map, operation.Shard);
-            bool isLate = operation.DeadlineMicros < shard.Deadline(shard.Options.OperationTimeoutMs * 2 / 3);
+            NodeOptions options = shard.Options;
+            bool isLate = operation.DeadlineMicros < shard.Deadline(options.OperationTimeoutMs - PatienceMs(options));
             foreach (int replica in Undecided.Except(_failed).Except(_unreachable))
             {
                 ushort node = operation.Replicas[replica];

@@ -38,6 +38,9 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
 
         /// <summary>The hedge could not determine the result, so only the first coordinator can provide it.</summary>
         Undecided,
+
+        /// <summary>The hedge's <see cref="OutcomeCheck"/> has already waited for that coordinator.</summary>
+        GivenUp,
     }
 
     /// <summary>
@@ -97,7 +100,9 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
         }
         _mayHaveWritten |= reply.MayBeApplied;
         _refusers.Add(from);
-        EndAttempt(CoalescedWrites.IsTimeoutReply(reply.Reply) ? Phase.Undecided : Phase.Unsent);
+        bool hasWaited = writes.Peek().AgeMs >= OutcomeCheck.PatienceMs(Shard.Options);
+        EndAttempt(
+            !CoalescedWrites.IsTimeoutReply(reply.Reply) ? Phase.Unsent : hasWaited ? Phase.GivenUp : Phase.Undecided);
     }
 
     private void Advance()
@@ -105,7 +110,8 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
         while (writes.TryPeek(out ForwardOperation? write))
         {
             long ageMs = write.AgeMs;
-            bool isLost = _phase == Phase.Undecided && (_mayHaveWritten || write.OriginalCoordinatorReply is not null);
+            bool isLost = _phase == Phase.GivenUp
+                || (_phase == Phase.Undecided && (_mayHaveWritten || write.OriginalCoordinatorReply is not null));
             if (_phase != Phase.Sent && CanUse(write.OriginalCoordinatorReply))
             {
                 TakeFirst().EndHedging(write.OriginalCoordinatorReply, isLocal: false);

@@ -15,7 +15,7 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
     /// <summary>
     /// Whether a message may make this replica and its sender part of one quorum (<see cref="Paxos.PeerContacts"/>). A
     /// sick node keeps sending messages that do not: its clients' commands, answers that come after their operation has
-    /// ended, and comparisons of Merkle trees.
+    /// ended, and the comparisons and requests with which it repairs its replicas.
     /// </summary>
     public bool MayFormQuorum(in PeerMessage message)
     {
@@ -24,7 +24,8 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
         {
             PeerMessageKind.Forward or PeerMessageKind.IdentifiedForward or PeerMessageKind.Envelope
                 or PeerMessageKind.Routes or PeerMessageKind.Claim or PeerMessageKind.Resolved
-                or (>= PeerMessageKind.TreeRoots and <= PeerMessageKind.TreeNodesReply) => false,
+                or PeerMessageKind.ForwardReply or PeerMessageKind.RowWanted or PeerMessageKind.List
+                or PeerMessageKind.ListReply or (>= PeerMessageKind.TreeRoots and <= PeerMessageKind.TreeNodesReply) => false,
             PeerMessageKind.WriteReply or PeerMessageKind.ReadReply or PeerMessageKind.ProposalRefusal =>
                 shard.Operations.Find(body.ReadUInt64()) is not null,
             PeerMessageKind.Vote => shard.Commits.Coordinates(BatchId.Read(ref body)),

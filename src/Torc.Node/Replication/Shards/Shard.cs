@@ -613,7 +613,7 @@ public sealed class Shard
     {
         if (View.IsFenced(from)) // a former member
             return;
-        bool isContact = !View.HasStalledPeer || _peerInputs.MayFormQuorum(message);
+        bool isContact = _peerInputs.MayFormQuorum(message);
         if (Sampler.IsDue())
             HandleSampled(from, message);
         else

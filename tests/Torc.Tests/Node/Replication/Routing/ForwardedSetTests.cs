@@ -94,7 +94,7 @@ public sealed class ForwardedSetTests
         }
     }
 
-    /// <summary>A and the holder have stored the SET, and the holder must still say so after the hedge's write.</summary>
+    /// <summary>A and the holder have stored the SET, and the holder must say so after the hedge's write.</summary>
     [Theory]
     [InlineData(B)]
     [InlineData(C)]
