@@ -42,8 +42,7 @@ def coordinate_set(node: Node, request: Request) -> Process[None]:
     version = request.since if node.follows(Rule.EXACT_VERSION) or request.is_local else node.new_version()
     is_stored = node.replicas[key].store(blind_row(request, version)) is True
     if not is_stored and node.follows(Rule.STORE_FIRST):
-        yield from Retry(node, request, has_sent=False).run()
-        return
+        return  # refused, so only a hedge can apply it
     write = Write()
     absorbing = node.memory.absorbing_sets[key]
     if request.is_local or not node.follows(Rule.NEVER_ABSORBS):

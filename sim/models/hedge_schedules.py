@@ -1,6 +1,5 @@
 """Staged schedules for the hedge of a forwarded SET. Each docstring describes the run without the rule."""
 from collections.abc import Callable
-from functools import partial
 
 from .cluster import SAME
 from .settings import Rule
@@ -25,16 +24,15 @@ def late_coordinator(without: Rule | None) -> Stage:
     return stage
 
 
-def overwritten_forward(is_hedged: bool, without: Rule | None) -> Stage:
-    """A forwarded SET is read and overwritten, but not acknowledged. Its hedge or its retry applies it again."""
+def overwritten_forward(without: Rule | None) -> Stage:
+    """A forwarded SET is read and overwritten, but not acknowledged. Its hedge applies it again."""
     stage = sender_ahead(without)
     answers = stage.block("reply", to=[0], by=[1, 2])
     request = stage.forward(SENDER, 0)
     stage.submit(1, "GET a")
     stage.submit(2, "SET a")
     stage.lose(answers)
-    if is_hedged:
-        stage.hedge(1, request)
+    stage.hedge(1, request)
     return stage
 
 
@@ -109,10 +107,7 @@ def joined_forward(without: Rule | None) -> Stage:
 HEDGE_SCHEDULES: dict[Rule, Callable[[Rule | None], Stage]] = {
     Rule.EXACT_VERSION: late_coordinator,
     Rule.STORE_FIRST: unstored_forward,
-    Rule.HEDGE_RETRIES: partial(overwritten_forward, True),
-    Rule.HEDGE_FLOOR: late_coordinator,
-    Rule.BELOW_HEDGES: late_coordinator,
-    Rule.NOTHING_SENT: partial(overwritten_forward, False),
+    Rule.HEDGE_RETRIES: overwritten_forward,
     Rule.HEDGE_WRITES_BACK: ignored_hedge,
     Rule.NEWER_SET: unsynced_forward,
     Rule.NEVER_ABSORBS: absorbed_write,

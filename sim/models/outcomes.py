@@ -11,7 +11,6 @@ from .settings import Rule
 
 ATTEMPTS = 3
 SILENCE_TICKS = 4  # how long a check waits before it does without a replica
-HEDGE_TICKS = 20
 
 
 class Report(NamedTuple):
@@ -21,10 +20,6 @@ class Report(NamedTuple):
     is_known: bool = True
     silent: frozenset[int] = frozenset()  # the replicas that the check may ignore
     waived: frozenset[int] = frozenset()  # the replicas that it has allowed earlier checks to ignore
-
-
-def hedge_floor(request: Request) -> Version:
-    return request.since[0] + HEDGE_TICKS, 0
 
 
 def silent_replicas(node: Node, request: Request) -> frozenset[int]:
@@ -130,11 +125,10 @@ class OutcomeCheck:
 class Retry:
     """One coordinator's attempts. It does not know that another has answered the client."""
 
-    def __init__(self, node: Node, request: Request, is_hedge: bool = False, has_sent: bool = True) -> None:
+    def __init__(self, node: Node, request: Request, is_hedge: bool = False) -> None:
         self.node = node
         self.request = request
         self.is_hedge = is_hedge
-        self.has_sent = has_sent  # false only on a forwarded SET's first coordinator
         self.vouches = False
         self.is_answered = False
         self.first = Attempt(request.since, request.id, request.id)  # only a SET has this attempt
@@ -142,8 +136,7 @@ class Retry:
     def run(self) -> Process[bool]:
         """Leaves the request without an answer if the replicas cannot tell whether an attempt was committed."""
         node = self.node
-        if self.is_hedge and node.follows(Rule.HEDGE_FLOOR):
-            node.clock = max(node.clock, hedge_floor(self.request)[0])
+        node.clock = max(node.clock, self.request.since[0])
         for _ in range(ATTEMPTS):
             if self.is_answered or not can_coordinate(node, self.request):
                 break
@@ -161,7 +154,7 @@ class Retry:
         yield from wait(lambda: is_decided() or check.round.is_refused(), self.node.settings.round_ticks)
         if not is_decided():
             return
-        committed = None if self.precedes_hedges(check) else check.committed()
+        committed = check.committed()
         if committed and not self.must_write_back(committed):
             if self.vouches or self.node.id in check.holders(committed) or not self.node.follows(Rule.THIRD_CHECKER):
                 self.answer(committed)
@@ -188,16 +181,10 @@ class Retry:
         may_be_dropped = base.blind_base > request.since
         if self.infers_commit(check) and (may_be_dropped or not node.follows(Rule.NEWER_SET)):
             return base._replace(applied=(*base.applied, self.first))
-        if may_be_dropped and not self.precedes_hedges(check) and not check.is_uncommitted():
+        if may_be_dropped and not check.is_uncommitted():
             return None
         (reply,) = request.execute({request.key: base.value})
         return base._replace(value=reply, applied=(*base.applied, Attempt(check.ballot, request.id, reply)))
-
-    def precedes_hedges(self, check: OutcomeCheck) -> bool:
-        """Whether no attempt at all can have been committed."""
-        if self.is_hedge or self.request.is_local or self.has_sent and self.node.follows(Rule.NOTHING_SENT):
-            return False
-        return check.base.version < hedge_floor(self.request) or not self.node.follows(Rule.BELOW_HEDGES)
 
     def write(self, check: OutcomeCheck, row: Row) -> Process[None]:
         replica = self.node.replicas[self.request.key]
@@ -212,7 +199,6 @@ class Retry:
             self.node.memory.contacts.ignore(self.request.key, check.undecided, self.node.network.now)
         if attempt.version == check.ballot and self.node.follows(Rule.RETRACT):
             replica.retract(self.request.id)
-        self.has_sent = True
         if (yield from replicate(self.node, self.request, row)):
             self.answer(attempt)
 

@@ -173,7 +173,8 @@ class Replica:
         for attempt in self.row.applied:
             if row.attempts_from(attempt.request)[:1] == (attempt,):
                 continue
-            if self.reading().is_accepted and self.in_sync:
+            # Only a blind SET drops an attempt that may be committed. An update would have found and kept it.
+            if row.blind_base != self.row.blind_base and self.reading().is_accepted and self.in_sync:
                 self.replaced[attempt.request] = self.row.attempts_from(attempt.request)
             else:
                 self.replaced.pop(attempt.request, None)

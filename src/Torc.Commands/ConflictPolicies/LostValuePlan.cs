@@ -17,6 +17,8 @@ internal sealed class LostValuePlan : CommandPlan
 {
     private ulong _lastStamp; // of the latest lost write that a node has reported
     private byte[] _value = [];
+    private readonly List<string> _askedSites = []; // the data center of each request, in order
+    private readonly HashSet<string> _answeredSites = [];
     private bool _lacksAnswer;
 
     public static CommandSpec Spec => new()
@@ -52,8 +54,9 @@ internal sealed class LostValuePlan : CommandPlan
         ulong id = Request.DbKeyHashOf(keyspace, StableHash.Hash64(arguments[1]));
         foreach (NodeInfo node in context.Session.View.Map!.Nodes)
         {
-            if (dataCenter is not null && node.DataCenter != dataCenter)
+            if ((dataCenter is not null && node.DataCenter != dataCenter) || node.State == NodeState.Gone)
                 continue;
+            _askedSites.Add(node.DataCenter);
             TaskCommand.Issue(context, new TaskRequest(TaskPurpose.LostValue, node.Id, [0])
             {
                 Argument = id,
@@ -67,9 +70,14 @@ internal sealed class LostValuePlan : CommandPlan
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
         if (ReplyReader.IsError(reply))
+        {
             _lacksAnswer = true;
+        }
         else
+        {
+            _answeredSites.Add(_askedSites[part]);
             KeepIfLater(new ByteReader(ReplyReader.BulkOf(reply)));
+        }
         if (context.Outstanding == 0)
             Finish(context);
     }
@@ -86,7 +94,10 @@ internal sealed class LostValuePlan : CommandPlan
     private void Finish(PlanContext context)
     {
         ByteWriter reply = context.Reply;
-        if (LostValue.TryRead(_value, context.Arguments[1], out RowKind kind, out ReadOnlySpan<byte> value))
+        if (_askedSites.Find(site => !_answeredSites.Contains(site)) is { } silent)
+            reply.Error($"UNAVAILABLE data center {silent} may have lost a later write, and did not respond; wait for "
+                + "it, or name another data center");
+        else if (LostValue.TryRead(_value, context.Arguments[1], out RowKind kind, out ReadOnlySpan<byte> value))
             WriteDump(context, kind, value);
         else if (_lacksAnswer)
             reply.Error("UNAVAILABLE a node that may have the lost value did not respond; see torc status");

@@ -15,7 +15,7 @@ public static class SentinelSettings
 
     public static readonly Setting<int> ReplicaPort = Number(Group, "sentinel-replica-port", 0, 0, 65535, "; 0: off",
         "Client port on which the node reports the role of a replica. Sentinel clients that read from replicas are "
-        + "directed to this port.");
+        + "directed to this port. It needs sentinel-port.");
 
     public static readonly Setting<int> AdvertisedReplicaPort = Number(Group, "advertise-sentinel-replica-port", 0, 0,
         65535, "; 0: same as sentinel-replica-port",

@@ -18,7 +18,7 @@ internal sealed class Exporter(IExportWriter writer) : ClusterReader.IPieceConsu
     internal static SavedValue RequireSingleValue(SavedValue value, int database) => value.Head.Kind != RowKind.Sibling
         ? value
         : throw new MigrationException($"{KeyText.Of(value.Key, database)} has several concurrent values, which Redis "
-            + "cannot store. Resolve them first");
+            + "cannot store. Resolve them in a running cluster first, or select another database");
 
     /// <param name="cluster">The connection that reads the keys.</param>
     /// <param name="databases">The databases to export.</param>

@@ -22,7 +22,8 @@ internal sealed record ReadLimits(int AssembledBytesMax, int SingleReadBytesMax 
         {
             throw new MigrationException($"{KeyText.Of(start.Key, database)} has {length} bytes, but this "
                 + $"operation needs the whole {RdbValues.TypeName(start.Head.Kind)} in memory, and its limit is "
-                + $"{AssembledBytesMax} bytes. Copy the key in ranges or with a scan command, or use a backup");
+                + $"{AssembledBytesMax} bytes. Copy the key in ranges or with a scan command, or restore a "
+                + "backup into another cluster");
         }
     }
 }

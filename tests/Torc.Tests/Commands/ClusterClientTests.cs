@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Torc.Core.Maps;
+using Torc.Core.Topology;
+using Torc.Node.Cluster.Control;
 using Torc.Protocols.Resp;
 using Torc.Tests.Node;
 
@@ -166,6 +168,29 @@ public class ClusterClientTests
         cluster.Elapse(SettleMs);
 
         (Ask(cluster[0], "KEYS", "*").Items.Count + Ask(cluster[1], "KEYS", "*").Items.Count).ShouldBe(200);
+    }
+
+    [Fact]
+    public void A_scan_can_continue_while_a_cluster_change_keeps_moving_slots()
+    {
+        var cluster = new LoopCluster(4, partitions: 256);
+        cluster[0].Reconnect(isClusterClient: true);
+        var leave = new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.Leave([3])));
+        cluster[0].ControlTurn((control, outbox) => control.Submit(leave, cluster.Now, outbox));
+        HashSet<ulong> hashes = [];
+        HashSet<int> ownCounts = [];
+
+        for (int ms = 0; ms < 60_000 && ownCounts.Count < 3; ms += 20)
+        {
+            cluster.Elapse(20);
+            if (cluster[0].Node.Topology.GetCurrent(cluster.Now) is not { Map.IsChanging: true } topology)
+                continue;
+            hashes.Add(topology.MastersHash);
+            ownCounts.Add(topology.OwnPartitions.Count);
+        }
+
+        ownCounts.Count.ShouldBe(3);
+        hashes.ShouldHaveSingleItem();
     }
 
     [Fact]

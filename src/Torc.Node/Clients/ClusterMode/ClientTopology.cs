@@ -55,7 +55,7 @@ internal sealed class ClientTopology
             .Where(partition => masters[partition] == self)
             .Select(static partition => (ushort)partition)];
         Ranges = [.. FindRanges()];
-        MastersHash = StableHash.Hash64(MemoryMarshal.AsBytes(masters.AsSpan()));
+        MastersHash = map.IsChanging ? 0 : StableHash.Hash64(MemoryMarshal.AsBytes(masters.AsSpan()));
     }
 
     public ClusterMap Map { get; }
@@ -65,7 +65,10 @@ internal sealed class ClientTopology
 
     public IReadOnlyList<SlotRange> Ranges { get; }
 
-    /// <summary>Identifies the assignment of all slots to masters. Nodes that agree have the same hash.</summary>
+    /// <summary>
+    /// Identifies the assignment of all slots to masters. Nodes that agree have the same hash. It is 0 during a cluster
+    /// change, which moves slots all the time, because no scan could otherwise finish before the change does.
+    /// </summary>
     public ulong MastersHash { get; }
 
     /// <summary>The partitions of which this node is the master, in ascending order.</summary>

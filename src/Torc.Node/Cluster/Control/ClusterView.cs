@@ -257,7 +257,7 @@ public sealed class ClusterView(
     /// <summary>Whether a peer has stopped answering or is sick. It may still count as up.</summary>
     public bool IsStalled(ushort node) => node != Self && PeerOf(node) is { IsStalled: true };
 
-    /// <summary>Whether a peer reports a sync that does not return, so that it answers no request about a row.</summary>
+    /// <summary>Whether a peer reports a sync that does not return, which holds back all its answers.</summary>
     internal bool HasHungDisk(ushort node) => PeerOf(node) is { } peer && peer.Sickness.HasFlag(Sickness.HungDisk);
 
     /// <summary>Whether a peer answers nothing at all. It may still count as up.</summary>

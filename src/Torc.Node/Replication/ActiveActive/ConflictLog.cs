@@ -103,7 +103,7 @@ internal sealed class ConflictLog(ShardForActiveActive shard)
         {
             Partition = key.Partition,
             RecordedMs = shard.Now.WallMs,
-            Value = lost.Value ?? [],
+            Value = shard.Options.ConflictRetentionMs > 0 ? lost.Value ?? [] : [],
         });
         Trim(ValueBytesMax);
         return true;

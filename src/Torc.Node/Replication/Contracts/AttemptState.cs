@@ -41,6 +41,9 @@ internal sealed class AttemptState
     /// <summary>The version that the client's node chose for a SET (<see cref="Routing.ForwardedSets"/>).</summary>
     public Version SenderVersion { get; set; }
 
+    /// <summary>The coordinator refuses the SET because that version is too old.</summary>
+    public bool IsOutdated { get; set; }
+
     /// <summary>
     /// This node has sent an attempt whose reply no other node could return, or one that shared a write with such an
     /// attempt and has to stay in order with it.
@@ -125,6 +128,7 @@ internal sealed class AttemptState
         MustFinishHere = false;
         Purpose = ForwardPurpose.Ordinary;
         SenderVersion = Version.None;
+        IsOutdated = false;
         ArrivedAsRetry = false;
         HasTriedOneRound = false;
         MayBeOvertaken = false;

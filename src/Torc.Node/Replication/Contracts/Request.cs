@@ -213,6 +213,8 @@ public sealed class Request
 
     internal ForwardPurpose Purpose => _hasAttempt ? _attempt!.Purpose : ForwardPurpose.Ordinary;
 
+    internal bool IsOutdated => _hasAttempt && _attempt!.IsOutdated;
+
     internal Version SenderVersion => _hasAttempt ? _attempt!.SenderVersion : Version.None;
 
     /// <summary>

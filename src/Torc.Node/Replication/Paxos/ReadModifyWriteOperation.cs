@@ -144,7 +144,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     /// <summary>
     /// No other node can be running the request: it is a superseded write that cannot be hedged, or a local client's
-    /// recent first attempt. A forwarded update can be retried at any time, because its sender may find the link broken.
+    /// recent first attempt. A forwarded update can be retried at any time, because its link may break.
     /// </summary>
     private bool IsOnlyCoordinator =>
         (Request.RequestId.Node == RequestId.PlainWriteNode && Request.SenderVersion.IsNone)
@@ -755,9 +755,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         if (!isApplied && TryEndIfAttemptMayBeForgotten(row))
             return;
-        // The rest of a batch then needs no checks of its own, each of which could wait for a distant replica.
-        _retractsAttempt = !isApplied && _hasCheckedOutcome && IsKnownUncommitted
-            && (_outcomeCheck.HasIgnoredReplica || _outcomeCheck.AreAllAttemptsGone);
+        _retractsAttempt = !isApplied && CanRetractCheckedAttempt;
         bool isAgreed = IsSettled(row, hasRead: last.IsNone, isApplied);
         bool changes = !isApplied && TryRunHandler(row, stamp, out isUnconditionalUpdate);
         if (TryHandleAbandonedRun(maySkipRead: !last.IsNone))
@@ -767,10 +765,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             AnswerResultLost();
             return;
         }
-        // Record even a command that changes nothing, if another attempt could otherwise find something to do.
-        bool mustRecord = changes || (isApplied
-            ? MustRecordFoundAttempt(row)
-            : !IsRead && (Request.MayBeApplied || Request.RequestId.Node == RequestId.ClientSuppliedNode));
+        bool mustRecord = changes || (isApplied ? MustRecordFoundAttempt(row) : MustRecordNoOp);
         // If the reply to a forwarded command is lost, its retry must not run on top of a later command of its client.
         bool mayBeRetried = !isApplied && !IsRead && Request.Session is null;
         // Counters with per-node totals always differ among replicas, and a rewrite would lose concurrent increments.
@@ -795,9 +790,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (!changes)
             _edit = ChosenVersions.Rewrite(this, Delta, stamp, row, out _expired);
         _row.Clear();
-        AppliedRequests.Write(
-            Shard, Request, row, mustRecord || mayBeRetried ? Reply : null, _requestIds,
-            isApplied ? PlainVersion : TagOf(stamp));
+        Version tag = isApplied ? PlainVersion : TagOf(stamp);
+        AppliedRequests.Write(Shard, Request, row, mustRecord || mayBeRetried ? Reply : null, _requestIds, tag);
         if (!changes || IsRewriteCommand)
             MarkAsRewrite(row, stamp);
         Shard.Conflicts.WriteLineage(Request, row, stamp, changes, _requestIds);
@@ -829,6 +823,17 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _batch.OnSent();
         Send(stamp, _row, applied, previous);
     }
+
+    /// <summary>Whether another attempt of a command that changes nothing could find something to do.</summary>
+    private bool MustRecordNoOp =>
+        !IsRead && (Request.MayBeApplied || Request.RequestId.Node == RequestId.ClientSuppliedNode);
+
+    /// <summary>
+    /// A retraction is necessary if the check has ignored a replica. Otherwise it spares the rest of a batch its own
+    /// checks, each of which could wait for a distant replica.
+    /// </summary>
+    private bool CanRetractCheckedAttempt => _hasCheckedOutcome && IsKnownUncommitted
+        && (_outcomeCheck.HasIgnoredReplica || _outcomeCheck.AreAllAttemptsGone);
 
     /// <summary>Completes the change of a TTL in an active-active database, without rewriting the value.</summary>
     private bool TryWriteBackExpiry(in RowView row, Version stamp)
@@ -973,7 +978,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         return applied;
     }
 
-    protected virtual void AnswerResultLost() =>
+    protected void AnswerResultLost() =>
         AnswerUnknown("the command was retried or overlapped a FLUSHDB, and its result is no longer known");
 
     /// <summary>Runs the command's handler, and returns whether it changed the row.</summary>

@@ -12,35 +12,24 @@
 // the last one is ever retried, and they cannot change their order.
 //
 // A forwarded SET has its version from the start (ForwardedSets), so several nodes can run this operation for it: its
-// coordinator, even if it has sent nothing, and those that receive a hedge.
+// coordinator, and those that receive a hedge.
 
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Quorum;
-using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Paxos;
 
-/// <summary>Whether the first attempt of a plain write has gone to the replicas.</summary>
-internal enum PlainAttemptState
-{
-    Unsent,
-    Sent,
-
-    /// <summary>The request is a hedge, and its first coordinator may have sent the write.</summary>
-    Elsewhere,
-}
-
-/// <summary>The first attempt of a plain write.</summary>
-/// <param name="State">Whether it was sent.</param>
-/// <param name="Version">Its version, or none if it has not got one.</param>
+/// <summary>The first attempt of a plain write. The default value means that none has left its coordinator.</summary>
+/// <param name="Version">Its version.</param>
 /// <param name="Epoch">The partition's epoch when it got that version.</param>
 /// <param name="Events">The keyspace notifications to publish if it turns out to be committed.</param>
+/// <param name="IsFromElsewhere">The request is a hedge, and its first coordinator may have sent the attempt.</param>
 internal readonly record struct PlainAttempt(
-    PlainAttemptState State, Version Version, ulong Epoch, KeyEventList Events);
+    Version Version, ulong Epoch, KeyEventList Events, bool IsFromElsewhere = false);
 
 internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt first, MergedWrites merged)
     : ReadModifyWriteOperation(shard)
@@ -53,10 +42,10 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
 
     internal override Version PlainVersion => first.Version;
 
-    internal override bool HasSentPlainWrite => first.State == PlainAttemptState.Sent;
+    internal override bool HasSentPlainWrite => !first.Version.IsNone && !first.IsFromElsewhere;
 
     internal override int PlainWriter =>
-        first.State == PlainAttemptState.Elsewhere && first.Epoch == Map.EpochOf(Request.Partition)
+        first.IsFromElsewhere && first.Epoch == Map.EpochOf(Request.Partition)
             ? Replicas.IndexOf(first.Version.Actor.NodeId)
             : -1;
 
@@ -65,15 +54,11 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
     /// <summary>Older releases do not remember the plain writes that they have replaced.</summary>
     private bool CanFindFirstAttempt => Map.Level >= ClusterLevel.RememberedWrites;
 
-    /// <summary>Every hedge writes above this version.</summary>
-    private Version HedgeMinVersion => HedgedWrites.MinVersionAfter(first.Version.Stamp);
-
     protected override void Reset()
     {
         base.Reset();
         Events = first.Events;
-        if (first.State == PlainAttemptState.Elsewhere)
-            VersionLowerBound = HedgeMinVersion;
+        VersionLowerBound = first.Version;
     }
 
     protected override void OnEnded() => merged.OnLaterWriteEnded(IsAcknowledged);
@@ -85,15 +70,6 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
             AnswerUnknown("a concurrent write superseded this write, and this node can no longer coordinate its key");
         else
             base.OnCannotCoordinate();
-    }
-
-    /// <summary>If nothing was written here, the client's node knows whether it has sent a hedge, and can resend.</summary>
-    protected override void AnswerResultLost()
-    {
-        if (MayBeApplied || Request.SenderVersion.IsNone)
-            base.AnswerResultLost();
-        else
-            Refuse(ForwardedSets.RefusedError);
     }
 
     /// <summary>
@@ -111,18 +87,28 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
             base.OnReady(row, stamp);
     }
 
-    /// <summary>The first coordinator may not reach the replica that had the write, and would then apply it again.</summary>
+    /// <summary>The first coordinator may be unable to reach the write's holder, and apply it again.</summary>
     protected override bool MustRecordFoundAttempt(in RowView row) => _isPresumed && !IsRecordedIn(row);
 
     protected override bool TryFindAttempt(scoped in RowView row, out ReadOnlySpan<byte> recorded)
     {
         byte[]? committed = _isPresumed && !HoldsCheckedCommit ? null : _committed;
         recorded = committed ?? (IsFirstAttempt(row) ? AppliedRequests.RecordOfPlainWrite(first.Version) : null);
-        return !recorded.IsEmpty || base.TryFindAttempt(row, out recorded);
+        if (recorded.IsEmpty && !base.TryFindAttempt(row, out recorded))
+            return false;
+        LeaveEventsToHedge(recorded);
+        return true;
+    }
+
+    /// <summary>If a hedge has applied the SET, its coordinator publishes the keyspace notifications.</summary>
+    private void LeaveEventsToHedge(ReadOnlySpan<byte> recorded)
+    {
+        if (!WasSent && !RecordedReply.IsOf(recorded, first.Version) && !Request.SenderVersion.IsNone)
+            Events = default;
     }
 
     protected override bool MayHaveLostAttempt(in RowView row) =>
-        !first.Version.IsNone && CanFindFirstAttempt && !TryFindAttempt(row, out _) && !ExcludesHedge(row)
+        !first.Version.IsNone && CanFindFirstAttempt && !TryFindAttempt(row, out _)
         && (row.MaxVersion < first.Version || RowRequestIds.MayHaveDropped(row, first.Version.Stamp)
             || Shard.FlushWatermarks.Of(Request.Keyspace, Request.Partition).Version > first.Version);
 
@@ -137,13 +123,10 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
     protected override bool TryContinueAfterCommit(byte[] recorded, ReplicaSet holders)
     {
         _committed = recorded;
-        _isPresumed = !RuleOf(ConsistencyLevel.Quorum).IsMetBy(holders) && first.State == PlainAttemptState.Elsewhere;
+        LeaveEventsToHedge(recorded);
+        _isPresumed = !RuleOf(ConsistencyLevel.Quorum).IsMetBy(holders) && first.IsFromElsewhere;
         return !RuleOf(Request.WriteLevel).IsMetBy(holders);
     }
-
-    /// <summary>Whether nothing was written here, and the row is too old to have replaced a hedge's write.</summary>
-    private bool ExcludesHedge(in RowView row) => !MayBeApplied && row.MaxVersion < HedgeMinVersion
-        && Shard.GcWatermarks.InEffect(Request.Partition) < HedgeMinVersion.Stamp;
 
     private bool IsRecordedIn(in RowView row) => IsFirstAttempt(row) || base.TryFindAttempt(row, out _);
 

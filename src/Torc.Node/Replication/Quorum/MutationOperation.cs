@@ -328,7 +328,8 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
             OnNotApplied(applied);
             return;
         }
-        Shard.TraceStamped(Request, stamp, result.Version);
+        if (Request.SenderVersion.IsNone) // otherwise the sender has issued it
+            Shard.TraceStamped(Request, stamp, result.Version);
         _dependedOnOldValue = result.DependsOnOldValue;
         _changedOnlyExpiry = delta.BaseVersion != delta.MaxVersion && delta.ExpiryVersion == delta.MaxVersion;
         Send(result.Version, _delta, applied, last: default);

@@ -21,7 +21,8 @@ namespace Torc.Node.Replication.Quorum;
 /// its outcome. The same applies if a later write is being retried, or has already ended because other replicas
 /// answered it first.
 /// <para>
-/// A forwarded SET usually brings its version (<see cref="ForwardedSets"/>), and runs as an update if that is too old.
+/// A forwarded SET that brings its version (<see cref="ForwardedSets"/>) neither joins nor absorbs other writes,
+/// because a hedge may have applied it at another time.
 /// </para>
 /// </remarks>
 internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(shard)
@@ -69,9 +70,7 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
         && Request.Keyspace == other.Request.Keyspace
         && Request.WriteLevel == other.Request.WriteLevel && Request.Key.SequenceEqual(other.Request.Key)
         && !(other.Request.NeedsStrictQuorum && HintsCountTowardQuorum && WasSent && WritePhase.HasHints)
-        // A hedge may have applied this write before a write of another node began.
-        && (Request.SenderVersion.IsNone
-            || (other.Request.Session is null && other.Request.OriginNode == Request.OriginNode));
+        && Request.SenderVersion.IsNone && other.Request.SenderVersion.IsNone;
 
     public override bool BlocksReaders => base.BlocksReaders && !_isPaused;
 
@@ -165,22 +164,19 @@ internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(s
             ContinueAsUpdate();
     }
 
-    private PlainAttempt FirstAttempt
-    {
-        get
-        {
-            if (Request.SenderVersion.IsNone)
-                return WasSent ? new PlainAttempt(PlainAttemptState.Sent, Stamp, _firstEpoch, Events) : default;
-            PlainAttemptState state = WasSent ? PlainAttemptState.Sent
-                : Request.MayBeApplied ? PlainAttemptState.Elsewhere
-                : PlainAttemptState.Unsent;
-            return new PlainAttempt(state, Request.SenderVersion, Request.Attempt.FirstEpoch ?? 0, Events);
-        }
-    }
+    private PlainAttempt FirstAttempt => Request.SenderVersion is { IsNone: false } version
+        ? new PlainAttempt(version, Request.Attempt.FirstEpoch ?? 0, Events, IsFromElsewhere: !WasSent)
+        : WasSent ? new PlainAttempt(Stamp, _firstEpoch, Events) : default;
 
     private void ContinueAsUpdate()
     {
         Request request = Request;
+        if (!request.SenderVersion.IsNone && !WasSent && !request.MayBeApplied)
+        {
+            request.Attempt.IsOutdated = true;
+            Refuse(ForwardedSets.OutdatedError);
+            return;
+        }
         PlainAttempt first = FirstAttempt;
         if (!first.Version.IsNone)
             request.RequestId = RequestId.OfWrite(first.Version);

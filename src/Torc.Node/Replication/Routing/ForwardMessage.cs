@@ -132,11 +132,11 @@ public static class ForwardMessage
 /// The coordinator's reply to a forwarded request: <c>operation u64 | refused u8 | reply blob</c>. The refused byte is
 /// 1 for a refusal, and 2 for a refusal of a request that an earlier attempt may have applied. The value 3 is not a
 /// refusal: it marks the unconfirmed reply to a <see cref="DirectRead"/>, and <c>digest u64 | is live u8</c> follow the
-/// reply.
+/// reply. The value 4 refuses a SET whose version is too old, and the coordinator's <c>timestamp u64</c> follows.
 /// </summary>
 public readonly ref struct ForwardReply
 {
-    private const byte MayBeAppliedCode = 2, UnconfirmedCode = 3;
+    private const byte MayBeAppliedCode = 2, UnconfirmedCode = 3, OutdatedCode = 4;
 
     public ulong Operation { get; private init; }
 
@@ -152,6 +152,9 @@ public readonly ref struct ForwardReply
     /// </summary>
     public bool MayBeApplied { get; internal init; }
 
+    /// <summary>If a SET was refused for its version (<see cref="ForwardedSets"/>), a timestamp to exceed.</summary>
+    public ulong? OutdatedBy { get; private init; }
+
     /// <summary>RESP bytes in the client's protocol version.</summary>
     public ReadOnlySpan<byte> Reply { get; internal init; }
 
@@ -160,13 +163,16 @@ public readonly ref struct ForwardReply
 
     public static void Write(
         PeerBuffer to, ushort partition, ulong operation, bool refused, ReadOnlySpan<byte> reply,
-        bool mayBeApplied = false, UnconfirmedRow? unconfirmed = null)
+        bool mayBeApplied = false, UnconfirmedRow? unconfirmed = null, ulong? outdatedBy = null)
     {
         ByteWriter body = to.Begin(PeerMessageKind.ForwardReply, partition);
         body.WriteUInt64(operation);
-        byte code = !refused ? (byte)0 : mayBeApplied ? MayBeAppliedCode : (byte)1;
+        byte code = !refused ? (byte)0
+            : mayBeApplied ? MayBeAppliedCode : outdatedBy is null ? (byte)1 : OutdatedCode;
         body.WriteByte(unconfirmed is null ? code : UnconfirmedCode);
         body.WriteBlob(reply);
+        if (code == OutdatedCode)
+            body.WriteUInt64(outdatedBy!.Value);
         if (unconfirmed is { } row)
         {
             body.WriteUInt64(row.Digest);
@@ -186,6 +192,7 @@ public readonly ref struct ForwardReply
             Refused = code is not (0 or UnconfirmedCode),
             MayBeApplied = code == MayBeAppliedCode,
             Reply = reader.ReadBlob(),
+            OutdatedBy = code == OutdatedCode ? reader.ReadUInt64() : null,
             Unconfirmed = code == UnconfirmedCode ? new(reader.ReadUInt64(), reader.ReadByte() != 0) : null,
         };
         return reader.IsFullyRead;

@@ -85,10 +85,10 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     /// </summary>
     public long AgeMs => (Shard.Now.MonotonicMicros - _startedMicros) / Instant.MicrosPerMs;
 
-    /// <summary>Whether this is a plain write, and its connection has sent another one of the key since.</summary>
-    public bool IsFollowed { get; set; }
+    /// <summary>Whether this is a SET for which its connection's later writes of the key have to wait.</summary>
+    public bool IsExclusive { get; private set; }
 
-    public bool CanHedge => (_hasRequestId || !(_request.SenderVersion.IsNone || IsFollowed))
+    public bool CanHedge => (_hasRequestId || !_request.SenderVersion.IsNone)
         && !_isHedged && _request.Session is not null && !RequestRouting.IsCommit(_request);
 
     /// <summary>
@@ -104,7 +104,6 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
         _forwards = 0;
         _direct = null;
         _hasRequestId = false;
-        IsFollowed = false;
         Sequence = ForwardSequence.Of(request);
         IsForHold = request.Kind == CommandKind.Lock;
         IsReusable = false;
@@ -141,6 +140,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     /// </summary>
     public void SetRerouted(bool isRerouted)
     {
+        isRerouted |= IsExclusive;
         if (isRerouted == _isRerouted || (isRerouted && !ForwardSequence.IsOrdered(_request)))
             return;
         _isRerouted = isRerouted;
@@ -149,6 +149,37 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
 
     /// <summary>Sends the first attempt, which is the only one that can be a <see cref="DirectRead"/>.</summary>
     public void Begin(ushort node) => Send(node, _directRead.TryBegin(_request, node, Id) ? _directRead : null);
+
+    /// <summary>Sends a SET in a form that can be hedged (<see cref="ForwardedSets"/>).</summary>
+    public void BeginSet(ushort node)
+    {
+        IsExclusive = true;
+        SetRerouted(true);
+        if (Shard.OneRound.IsContended(_request.DbKeyHash))
+        {
+            ContinueAsUpdate();
+            return;
+        }
+        ForwardedSets.AssignVersion(Shard, _request, node);
+        Send(node);
+    }
+
+    private void ContinueAsUpdate()
+    {
+        ForgetVersion();
+        _request.Kind = CommandKind.ReadModifyWrite;
+        AssignRequestId();
+        _forwards = 0;
+        Shard.RefusedForwards.Defer(this);
+        Shard.RefusedForwards.Resume(Sequence);
+    }
+
+    private void OnOutdated(ulong newerStamp)
+    {
+        Shard.Clock.Observe(new Version(newerStamp, 0));
+        Shard.OneRound.MarkContended(_request.DbKeyHash);
+        ContinueAsUpdate();
+    }
 
     /// <summary>
     /// Offers the write to a replica, which either commits it in one Paxos round trip or declines it. A declined write
@@ -210,6 +241,8 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
             OriginalCoordinatorReply = reply.Refused || CoalescedWrites.IsTimeoutReply(reply.Reply) ? [] : reply.Reply.ToArray();
         else if (_isOffer && reply.Refused)
             ForwardNormally();
+        else if (reply.OutdatedBy is { } newerStamp && _request.Session is not null)
+            OnOutdated(newerStamp);
         else if (reply.MayBeApplied && !_request.SenderVersion.IsNone)
             HedgeOrFail("its coordinator could not finish it");
         else if (!Shard.RefusedForwards.Defer(this, reply))
@@ -318,7 +351,6 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
             Fail(why);
             return;
         }
-        Shard.RefusedForwards.RefuseBefore(this);
         OriginalCoordinatorReply = [];
         new HedgedWrites(Shard, new Queue<ForwardOperation>([this])).Begin();
     }
@@ -403,7 +435,6 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     /// <summary>A refused SET is resent without a version, which may have been the reason for the refusal.</summary>
     private void ForgetVersion()
     {
-        Shard.ForwardedSets.OnEnded(this);
         if (_request.Session is null || _request.SenderVersion.IsNone)
             return;
         _request.Attempt.SenderVersion = Version.None;
@@ -443,8 +474,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
         }
         else if (next == Shard.View.Self)
         {
-            SetRerouted(false);
-            Unregister();
+            Leave();
             Shard.RunHere(_request);
         }
         else
@@ -492,9 +522,14 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
 
     private void End()
     {
-        SetRerouted(false);
-        Shard.ForwardedSets.OnEnded(this);
-        Unregister();
+        Leave();
         Shard.RefusedForwards.Resume(Sequence);
+    }
+
+    private void Leave()
+    {
+        IsExclusive = false;
+        SetRerouted(false);
+        Unregister();
     }
 }

@@ -1,14 +1,17 @@
 // Makes a forwarded SET safe to send again when its coordinator stalls or dies. A SET leaves no request ID in its row,
 // because that would enlarge every key. So the forwarding node chooses the write's version, which identifies it:
 //
-//   the coordinator       writes exactly that version, or else runs the SET as an update (WriteOperation)
-//   a hedge               is always such an update, which first looks for that version (SupersededWriteOperation)
+//   the coordinator   writes exactly that version, or refuses the SET (WriteOperation)
+//   a hedge           runs as an update, which first looks for that version (SupersededWriteOperation)
 //
 // The version names the coordinator as its writer, and no other node may write it.
 //
-// A SET is not hedged once its connection has sent another write of the key, which the hedge could overwrite.
+// If the version is too old, others are writing the key. The SET is then sent as an ordinary update with a request ID,
+// and so are the key's next SETs for a while. The coordinator does not retry it by itself, because each such retry
+// would outdate the SETs that wait behind it, whereas updates share their round trips.
+//
+// Such a SET is the only write of its connection and key in flight, so that a hedge cannot change their order.
 
-using System.Runtime.InteropServices;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Contracts;
@@ -16,16 +19,35 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Routing;
 
-internal sealed class ForwardedSets(ShardForRouting shard)
+internal static class ForwardedSets
 {
-    public const string RefusedError =
+    public const string OutdatedError =
         "UNAVAILABLE the write took too long to reach its coordinator, or the nodes' clocks differ; try again";
 
-    private readonly Dictionary<ForwardSequence, ForwardOperation> _last = []; // the last plain write in flight
+    /// <summary>
+    /// Whether a request that is about to be forwarded is such a SET. An update needs a majority of all replicas, so a
+    /// SET that could succeed with less, as in a sloppy quorum, does not qualify.
+    /// </summary>
+    public static bool Qualifies(ShardForRouting shard, Request request) =>
+        request is { Kind: CommandKind.Write, Session: not null, Spec.SetForm: not null, RequestId.IsNone: true }
+        && request is { WriteLevel: ConsistencyLevel.Quorum, Policy: KeyspacePolicy.Lww, MayBeApplied: false }
+        && shard.View.Map is { Level: >= ClusterLevel.ResentSets, DataCenterCount: 1, ReplicasPerPartition: > 2 } map
+        && !map.IsMoving(request.Partition) && RequestRouting.SupportsAtomicUpdate(map, request)
+        && shard.View.MayAssignTimestamps && HasMajority(shard, map, request.Partition)
+        && !(shard.Operations.HasForwardOn(request.DbKeyHash)
+            && shard.Operations.IsForwarding(ForwardSequence.Of(request)));
+
+    public static void AssignVersion(ShardForRouting shard, Request request, ushort coordinator)
+    {
+        Version own = shard.Clock.Stamp(shard.Now, Version.None);
+        request.Attempt.SenderVersion = own with { ActorValue = own.Actor.Through(coordinator).Value };
+        request.Attempt.FirstEpoch = shard.View.Map!.EpochOf(request.Partition);
+        shard.TraceStamped(request, request.SenderVersion);
+    }
 
     /// <summary>
-    /// Whether a coordinator can run a request that has its sender's version. Rows and replicas remember the other
-    /// attempts only for a while.
+    /// Whether a coordinator can run a request that has its sender's version. The version's age is limited, because
+    /// rows and replicas remember the other attempts only for a while.
     /// </summary>
     public static bool MayRun(ShardCore shard, Request request)
     {
@@ -35,42 +57,7 @@ internal sealed class ForwardedSets(ShardForRouting shard)
             && request is { Kind: CommandKind.Write, Policy: KeyspacePolicy.Lww };
     }
 
-    /// <summary>Called before a request is first sent.</summary>
-    public void OnForwarding(ForwardOperation forward, ushort coordinator)
-    {
-        Request request = forward.KeyRequest!;
-        if (request.Kind != CommandKind.Write || !ForwardSequence.IsOrdered(request))
-            return;
-        ref ForwardOperation? last = ref CollectionsMarshal.GetValueRefOrAddDefault(_last, forward.Sequence, out _);
-        last?.IsFollowed = true;
-        last = forward;
-        ClusterMap map = shard.View.Map!;
-        if (!Qualifies(map, request))
-            return;
-        Version own = shard.Clock.Stamp(shard.Now, Version.None);
-        request.Attempt.SenderVersion = own with { ActorValue = own.Actor.Through(coordinator).Value };
-        request.Attempt.FirstEpoch = map.EpochOf(request.Partition);
-    }
-
-    /// <summary>Called when a request is no longer in flight.</summary>
-    public void OnEnded(ForwardOperation forward)
-    {
-        if (_last.Count > 0 && _last.TryGetValue(forward.Sequence, out ForwardOperation? last) && last == forward)
-            _last.Remove(forward.Sequence);
-    }
-
-    /// <summary>
-    /// An update needs a majority of all replicas. A SET that could succeed with less, such as a sloppy quorum, must
-    /// not come to depend on one.
-    /// </summary>
-    private bool Qualifies(ClusterMap map, Request request) =>
-        request is { WriteLevel: ConsistencyLevel.Quorum, Policy: KeyspacePolicy.Lww, Spec.SetForm: not null }
-        && request is { RequestId.IsNone: true, MayBeApplied: false }
-        && map is { Level: >= ClusterLevel.ResentSets, DataCenterCount: 1, ReplicasPerPartition: > 2 }
-        && !map.IsMoving(request.Partition) && RequestRouting.SupportsAtomicUpdate(map, request)
-        && shard.View.MayAssignTimestamps && HasMajority(map, request.Partition);
-
-    private bool HasMajority(ClusterMap map, ushort partition)
+    private static bool HasMajority(ShardCore shard, ClusterMap map, ushort partition)
     {
         ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
         int usable = 0;

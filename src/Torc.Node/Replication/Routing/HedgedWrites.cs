@@ -44,14 +44,11 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
     }
 
     /// <summary>
-    /// Returns the version that every hedge of the request writes above. A shard's hybrid clock advances past each
+    /// Returns the version that every hedge of an update writes above. A shard's hybrid clock advances past each
     /// version that it receives. So a shard whose clock is still lower has received neither a hedge nor a write that
     /// overwrote one.
     /// </summary>
-    public static Version MinVersionOf(RequestId id) => MinVersionAfter(id.Number);
-
-    /// <summary>Like <see cref="MinVersionOf"/>, for a request that began at a timestamp.</summary>
-    public static Version MinVersionAfter(ulong stamp) => new(stamp + ((ulong)DelayMs << Version.CounterBits), 0);
+    public static Version MinVersionOf(RequestId id) => new(id.Number + ((ulong)DelayMs << Version.CounterBits), 0);
 
     public void Begin()
     {

@@ -36,6 +36,10 @@ internal sealed class RefusedForwards(OperationTable operations)
         return _reroutedCounts.ContainsKey(sequence) || (!isExpected && operations.IsForwarding(sequence));
     }
 
+    /// <summary>Whether a client's write has to wait for a rerouted one, whichever coordinator it goes to.</summary>
+    public bool FollowsRerouted(Request request) => _reroutedCounts.Count > 0 && request != _resumed
+        && ForwardSequence.IsOrdered(request) && _reroutedCounts.ContainsKey(ForwardSequence.Of(request));
+
     /// <summary>Adjusts the number of rerouted writes in a sequence.</summary>
     public void CountRerouted(in ForwardSequence sequence, int delta)
     {
@@ -118,6 +122,8 @@ internal sealed class RefusedForwards(OperationTable operations)
             _resumed = waiting.KeyRequest;
             waiting.Resend(next);
             _resumed = null;
+            if (waiting.IsExclusive)
+                return;
         }
     }
 

@@ -139,7 +139,9 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
             shard.Replies.Error(request, NotCoordinatorError, refused: true);
             return;
         }
-        bool mustWait = chosen == Router.None && shard.RefusedForwards.CouldOvertake(request, coordinator);
+        bool mustWait = chosen == Router.None
+            ? shard.RefusedForwards.CouldOvertake(request, coordinator)
+            : shard.RefusedForwards.FollowsRerouted(request);
         // A write to a key with a change feed runs here, as a transaction. But it must not overtake an earlier write of
         // its connection that is still forwarded. In that case it is forwarded too, the coordinator refuses it, and it
         // is retried here in order.
@@ -267,17 +269,21 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         else
             ForwardReply.Write(
                 isReady ? shard.Outbox.Immediate(request.OriginNode) : shard.Outbox.WhenDurable(request.OriginNode),
-                request.Partition, request.OriginOperation, refused, reply, mayBeApplied, unconfirmed);
+                request.Partition, request.OriginOperation, refused, reply, mayBeApplied, unconfirmed,
+                request.IsOutdated ? shard.Clock.Latest : null);
         request.Reset();
         FreeList<Request>.Return(request);
     }
 
     private void Forward(Request request, ushort coordinator, bool isRerouted)
     {
+        bool isResendableSet = ForwardedSets.Qualifies(shard, request);
         ForwardOperation operation = NewForward(request);
         operation.SetRerouted(isRerouted);
-        shard.ForwardedSets.OnForwarding(operation, coordinator);
-        operation.Begin(coordinator);
+        if (isResendableSet)
+            operation.BeginSet(coordinator);
+        else
+            operation.Begin(coordinator);
     }
 
     /// <summary>Forwards an update to a replica that either commits it in one round or declines it.</summary>

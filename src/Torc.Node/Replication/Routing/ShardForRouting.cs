@@ -17,7 +17,6 @@ namespace Torc.Node.Replication.Routing;
 internal sealed class ShardForRouting(Shard shard) : ShardCore(shard)
 {
     // Components that belong to routing.
-    public ForwardedSets ForwardedSets => field ??= new ForwardedSets(this); // makes SETs safe to send again
     public RefusedForwards RefusedForwards => Shard.RefusedForwards; // resends requests that a coordinator refused
     public RequestReplies Replies => Shard.Replies; // sends replies to clients and forwarding nodes
     public StalledForwards StalledForwards => Shard.StalledForwards; // moves requests off unresponsive coordinators
@@ -45,6 +44,7 @@ internal sealed class ShardForRouting(Shard shard) : ShardCore(shard)
     public ulong OldestOverlappingEpochOf(int partition) => Shard.OldestOverlappingEpochOf(partition);
     public bool IsRemote(ClusterMap map, ushort node) => Shard.IsRemote(map, node); // in another data center
     public void RunHere(Request request) => Shard.RunHere(request); // with this node as the coordinator
+    public void TraceStamped(Request request, Version stamp) => Shard.TraceStamped(request, stamp, stamp);
     public void WakeBlockedClients() => Shard.WakeBlockedClients(); // clients in BLPOP and the like
 
     // A view of the same shard for another subsystem, to pass as an argument when calling it.

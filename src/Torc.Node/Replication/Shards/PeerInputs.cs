@@ -25,7 +25,8 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
             PeerMessageKind.Forward or PeerMessageKind.IdentifiedForward or PeerMessageKind.Envelope
                 or PeerMessageKind.Routes or PeerMessageKind.Claim or PeerMessageKind.Resolved
                 or PeerMessageKind.ForwardReply or PeerMessageKind.RowWanted or PeerMessageKind.List
-                or PeerMessageKind.ListReply or (>= PeerMessageKind.TreeRoots and <= PeerMessageKind.TreeNodesReply) => false,
+                or PeerMessageKind.ListReply
+                or (>= PeerMessageKind.TreeRoots and <= PeerMessageKind.TreeNodesReply) => false,
             PeerMessageKind.WriteReply or PeerMessageKind.ReadReply or PeerMessageKind.ProposalRefusal =>
                 shard.Operations.Find(body.ReadUInt64()) is not null,
             PeerMessageKind.Vote => shard.Commits.Coordinates(BatchId.Read(ref body)),

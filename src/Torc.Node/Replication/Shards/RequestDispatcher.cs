@@ -101,7 +101,7 @@ internal sealed class RequestDispatcher(Shard shard)
     {
         if (!request.SenderVersion.IsNone && !ForwardedSets.MayRun(shard.For.Routing, request))
         {
-            shard.Replies.Error(request, ForwardedSets.RefusedError, refused: true);
+            shard.Replies.Error(request, ForwardedSets.OutdatedError, refused: true);
             return;
         }
         var facts = WriteFacts.Of(

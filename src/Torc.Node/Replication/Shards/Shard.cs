@@ -613,7 +613,7 @@ public sealed class Shard
     {
         if (View.IsFenced(from)) // a former member
             return;
-        bool isContact = _peerInputs.MayFormQuorum(message);
+        bool isContact = _peerInputs.MayFormQuorum(message) || !PeerContacts.HasHeardFrom(from);
         if (Sampler.IsDue())
             HandleSampled(from, message);
         else

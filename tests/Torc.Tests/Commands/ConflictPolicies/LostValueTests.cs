@@ -80,6 +80,8 @@ public sealed class LostValueTests
         Ask(West, "TORC.LOSTVALUE k dc0 dc1").ShouldStartWith("-ERR syntax error");
         Cut();
         Ask(West, "TORC.LOSTVALUE k dc0").ShouldStartWith("-UNAVAILABLE");
+        Ask(East, "TORC.LOSTVALUE k").ShouldStartWith("-UNAVAILABLE data center dc1");
+        Ask(East, "TORC.LOSTVALUE k dc0").ShouldContain("second");
     }
 
     [Fact]

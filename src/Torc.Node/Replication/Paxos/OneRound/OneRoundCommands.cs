@@ -311,7 +311,7 @@ internal sealed class OneRoundCommands(ShardForPaxos shard)
         || shard.Commits.Claims.IsClaimed(dbKeyHash)
         || shard.Commits.WriteClaims.HasClaim(dbKeyHash);
 
-    private bool IsContended(ulong dbKeyHash)
+    public bool IsContended(ulong dbKeyHash)
     {
         (ulong contendedKey, long untilMicros) = _contended[dbKeyHash % ContendedSlots];
         return contendedKey == dbKeyHash && shard.Now.MonotonicMicros < untilMicros;

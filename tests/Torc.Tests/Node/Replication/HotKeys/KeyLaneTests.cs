@@ -111,11 +111,24 @@ public sealed class KeyLaneTests
     public void Coalesced_writes_and_the_reads_between_them_share_an_unknown_outcome()
     {
         LoopNode node = NodeWithHotKey(isReplica: false, "SET k 0");
+        node.Call("TORC.CONSISTENCY", "READ", "TWO", "WRITE", "TWO").ShouldBe("+OK"); // such a SET is not hedged
         node.SendAll("SET k 1", "GET k", "SET k 2");
         _cluster.Kill(_cluster.FirstReplica().Index);
         _cluster.Elapse(100);
 
         node.TakeReplies().Select(static reply => reply.Text.Split(' ')[0]).ShouldBe("TIMEOUT".Times(3));
+    }
+
+    [Fact]
+    public void Coalesced_writes_and_the_reads_between_them_share_a_hedge()
+    {
+        LoopNode node = NodeWithHotKey(isReplica: false, "SET k 0");
+        node.SendAll("SET k 1", "GET k", "SET k 2");
+        _cluster.Kill(_cluster.FirstReplica().Index);
+        _cluster.Elapse(400);
+
+        node.TakeOutput().ShouldBe("+OK $1 1 +OK");
+        node.Call("GET", "k").ShouldBe("$1 2");
     }
 
     [Fact]

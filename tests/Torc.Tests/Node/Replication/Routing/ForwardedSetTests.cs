@@ -120,7 +120,7 @@ public sealed class ForwardedSetTests
         }
     }
 
-    /// <summary>The peers refuse the first SET and accept the second, so a hedge of the first would come last.</summary>
+    /// <summary>If the second SET were sent at once, the peers would accept it, and refuse the first.</summary>
     [Fact]
     public void A_hedge_does_not_overwrite_a_later_SET_of_its_connection()
     {
@@ -137,8 +137,56 @@ public sealed class ForwardedSetTests
 
             stage.Kill(A);
 
-            stage.Await(N, HedgeMsMax).ShouldMatch(@"^-TIMEOUT .* \+OK$");
+            stage.Await(N, HedgeMsMax).ShouldBe("+OK +OK");
             stage.Call(B, $"GET {key}").ShouldBe("$2 20");
+        }
+    }
+
+    /// <summary>All SETs are on their way when A writes the key.</summary>
+    [Fact]
+    public void One_conflict_does_not_turn_a_pipeline_of_SETs_into_a_series_of_updates()
+    {
+        const int Sets = 100;
+        foreach ((StagedCluster stage, string key) in Stages())
+        {
+            stage.Call(N, "TORC.CONSISTENCY PIPELINE-ORDER key").ShouldBe("+OK");
+            stage.Delay(static (from, to, _) => (from, to) is (N, A));
+            stage[N].CallPipelined([.. Enumerable.Range(1, Sets).Select(value => $"SET {key} {value}")]);
+            stage.Cluster.WallMs += 5;
+            stage.Call(A, $"SET {key} other").ShouldBe("+OK");
+            int promises = 0;
+
+            stage.Delay((_, _, kind) =>
+            {
+                promises += kind == Kind.Promise ? 1 : 0;
+                return false;
+            });
+
+            stage.Await(N, 20).ShouldBe(string.Join(' ', Enumerable.Repeat("+OK", Sets)));
+            promises.ShouldBeLessThan(5);
+            stage.Call(B, $"GET {key}").ShouldBe($"$3 {Sets}");
+        }
+    }
+
+    [Fact]
+    public void A_SET_of_a_contended_key_survives_the_death_of_its_coordinator()
+    {
+        foreach ((StagedCluster stage, string key) in Stages())
+        {
+            stage.Delay(static (from, to, _) => (from, to) is (N, A));
+            stage.Call(N, $"SET {key} 10").ShouldBeEmpty();
+            stage.Cluster.WallMs += 5;
+            stage.Call(A, $"SET {key} 15").ShouldBe("+OK");
+            stage.Heal();
+            stage.Await(N, 20).ShouldBe("+OK");
+            int first = Enumerable.Range(A, N).First(role => stage[role].Index == stage[N].ReplicasOf(key)[0]);
+            stage.Delay((from, to, _) => (from, to) == (first, N));
+            stage.Call(N, $"SET {key} 20").ShouldBeEmpty();
+
+            stage.Kill(first);
+
+            stage.Await(N, HedgeMsMax).ShouldBe("+OK");
+            stage.Call(N, $"GET {key}").ShouldBe("$2 20");
         }
     }
 
