@@ -40,7 +40,8 @@ internal static class ScanCommand
             Since = "2.8.0", Syntax = "cursor [MATCH pattern] [COUNT count] [TYPE type]",
             Complexity = "O(count) per call, and O(N) to scan all N keys in the cluster",
             Summary = "Lists the keys of the whole cluster in batches, using a cursor that any node accepts. A key "
-                + "that exists throughout the scan is returned exactly once." + KeyspaceCommands.ClusterPortNote,
+                + "that exists throughout the scan is returned exactly once." + KeyspaceCommands.ClusterPortNote
+                + " A cursor from that port is valid only there, until slots move.",
         },
         new()
         {

@@ -23,7 +23,7 @@ public static class SentinelSettings
 
     public static readonly Setting<string> MasterName = TextSetting(Group, "sentinel-master-name", "mymaster",
         "names of up to 64 letters, digits, '-', '_', '.', separated by spaces",
-        "Master name that your Sentinel clients ask for. If you list several, they all refer to this cluster. Use the "
+        "Master name that your Sentinel clients ask for. If you list several, they all lead to the same keys. Use the "
         + "same value on all nodes.",
         static text => SplitNames(text) is { Length: > 0 } names && names.All(SettingTable.IsLabel));
 

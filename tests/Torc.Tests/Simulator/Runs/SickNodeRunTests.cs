@@ -18,6 +18,20 @@ public sealed class SickNodeRunTests
         result.Violations.ShouldBeEmpty(result.Report());
     }
 
+    /// <summary>Two of five nodes forward each key's SETs, and combine the answers of its replicas.</summary>
+    [Theory]
+    [InlineData(186, SickNodeFault.HungDisk, 2, 1)]
+    [InlineData(187, SickNodeFault.Frozen, 1, 4)]
+    [InlineData(364, SickNodeFault.Distant, 1, 3)]
+    public void Racing_SETs_on_five_nodes_do_not_wait_for_a_sick_node(
+        ulong seed, SickNodeFault fault, int shards, int sickNode)
+    {
+        SickNodeResult result = SickNodeRun.Run(
+            new SickNodePlan(seed, fault, SharedLoad.Strings) { Nodes = 5, Shards = shards, SickNode = sickNode });
+
+        result.Violations.ShouldBeEmpty(result.Report());
+    }
+
     [Theory]
     [InlineData(SickNodeFault.Distant)]
     [InlineData(SickNodeFault.HungDisk)]

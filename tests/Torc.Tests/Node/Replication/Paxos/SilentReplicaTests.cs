@@ -190,6 +190,22 @@ public sealed class SilentReplicaTests
         Finish(stage).ShouldBe("$2 20");
     }
 
+    /// <summary>C has sent the SET before it freezes, so it cannot be ignored. It never counts as down.</summary>
+    [Fact]
+    public void An_outcome_that_only_a_frozen_replica_knows_does_not_keep_its_key_waiting()
+    {
+        StagedCluster stage = Stage(nodes: 3);
+        stage.Delay(static (from, _, kind) => from == A && IsRow(kind));
+        SendFromOtherClient(stage, A, "INCR k");
+        Overwrite(stage, C);
+        stage.Freeze(C);
+        stage.Delay(static (from, to, _) => (from, to) is (A, C));
+        stage.Call(A, "INCRBY k 100").ShouldBeEmpty();
+        stage.Await(A, Options.OperationTimeoutMs / 4).ShouldBeEmpty();
+
+        stage.Await(A, Options.OperationTimeoutMs / 4).ShouldBe(":120");
+    }
+
     private static ushort IdOf(StagedCluster stage, int role) => (ushort)stage[role].Index;
 
     private static bool IsRow(Kind kind) => kind is Kind.Write or Kind.Follow;

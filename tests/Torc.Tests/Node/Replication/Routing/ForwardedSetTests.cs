@@ -1,3 +1,5 @@
+using Torc.Node.Replication.Notifications;
+using Torc.Protocols.Resp;
 using Torc.Tests.Node.Replication.Transactions.Commits;
 using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
 
@@ -187,6 +189,29 @@ public sealed class ForwardedSetTests
 
             stage.Await(N, HedgeMsMax).ShouldBe("+OK");
             stage.Call(N, $"GET {key}").ShouldBe("$2 20");
+        }
+    }
+
+    /// <summary>A has not seen the hedge when the SET reaches it, so it sends its own attempt.</summary>
+    [Fact]
+    public void A_hedged_SET_is_published_once()
+    {
+        foreach ((StagedCluster stage, string key) in Stages())
+        {
+            KeyEventLetters.TryParse("K$", out KeyEventKinds kinds).ShouldBeTrue();
+            stage[B].Node.Configure(stage.Cluster.Options with { KeyEvents = kinds }, RespLimits.Default);
+            stage.Cluster.Elapse(100);
+            stage.Call(C, $"SUBSCRIBE __keyspace@0__:{key}").ShouldNotBeEmpty();
+            stage.Delay(static (_, to, _) => to == A);
+            stage.Call(N, $"SET {key} 10").ShouldBeEmpty();
+            stage.Freeze(A);
+            stage.Await(N, HedgeMsMax).ShouldBe("+OK");
+            stage.Cluster.Paused = -1;
+
+            stage.Delay(static (from, to, _) => to == A && from != N);
+            stage.Heal();
+
+            stage.Await(C, 500).Split("message").Length.ShouldBe(2);
         }
     }
 
