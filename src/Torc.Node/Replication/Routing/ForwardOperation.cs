@@ -168,6 +168,7 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     {
         ForgetVersion();
         _request.Kind = CommandKind.ReadModifyWrite;
+        _startedMicros = Shard.Now.MonotonicMicros; // the delay of a hedge counts from the request ID
         AssignRequestId();
         _forwards = 0;
         Shard.RefusedForwards.Defer(this);

@@ -34,8 +34,7 @@ internal static class ForwardedSets
         && shard.View.Map is { Level: >= ClusterLevel.ResentSets, DataCenterCount: 1, ReplicasPerPartition: > 2 } map
         && !map.IsMoving(request.Partition) && RequestRouting.SupportsAtomicUpdate(map, request)
         && shard.View.MayAssignTimestamps && HasMajority(shard, map, request.Partition)
-        && !(shard.Operations.HasForwardOn(request.DbKeyHash)
-            && shard.Operations.IsForwarding(ForwardSequence.Of(request)));
+        && IsAlone(shard, ForwardSequence.Of(request));
 
     public static void AssignVersion(ShardForRouting shard, Request request, ushort coordinator)
     {
@@ -56,6 +55,10 @@ internal static class ForwardedSets
             && ageMs < shard.Options.ClockSkewMsMax + shard.Options.ForwardTimeoutMs
             && request is { Kind: CommandKind.Write, Policy: KeyspacePolicy.Lww };
     }
+
+    private static bool IsAlone(ShardForRouting shard, in ForwardSequence sequence) =>
+        !shard.Operations.HasForwardOn(sequence.DbKeyHash)
+        || !(shard.RefusedForwards.HasWaiting(sequence) || shard.Operations.IsForwarding(sequence));
 
     private static bool HasMajority(ShardCore shard, ClusterMap map, ushort partition)
     {

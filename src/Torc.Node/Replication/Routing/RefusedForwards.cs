@@ -104,6 +104,7 @@ internal sealed class RefusedForwards(OperationTable operations)
             return;
         MarkPossiblyOvertaken(sequence);
         int? target = null;
+        bool followsLocalSet = false; // the others could overtake an exclusive SET that now runs on this node
         for (int index = 0; index < _waiting.Count;)
         {
             ForwardOperation waiting = _waiting[index];
@@ -112,7 +113,7 @@ internal sealed class RefusedForwards(OperationTable operations)
                 index++;
                 continue;
             }
-            int next = waiting.NextCoordinator();
+            int next = followsLocalSet ? target!.Value : waiting.NextCoordinator();
             if (next == Router.None && waiting.TryWaitForMove())
                 return;
             if (target is not null && next != target && operations.IsForwarding(sequence))
@@ -120,6 +121,7 @@ internal sealed class RefusedForwards(OperationTable operations)
             target = next;
             _waiting.RemoveAt(index);
             _resumed = waiting.KeyRequest;
+            followsLocalSet |= waiting.IsExclusive && next != Router.None;
             waiting.Resend(next);
             _resumed = null;
             if (waiting.IsExclusive)
@@ -144,7 +146,7 @@ internal sealed class RefusedForwards(OperationTable operations)
 
     public void Forget(ForwardOperation ended) => _waiting.Remove(ended);
 
-    private bool HasWaiting(in ForwardSequence sequence, ulong before = ulong.MaxValue)
+    public bool HasWaiting(in ForwardSequence sequence, ulong before = ulong.MaxValue)
     {
         foreach (ForwardOperation waiting in _waiting)
         {

@@ -260,9 +260,10 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     {
         Forwarded--;
         // A reply must not overtake a refusal that waits for the log, or the sender would retry out of order.
-        if (refused)
+        // An outdated SET has no later write in flight, and its refusal reveals nothing that a crash could lose.
+        if (refused && !request.IsOutdated)
             _repliesWaitForLogUntilMicros = shard.Deadline(shard.Options.ForwardTimeoutMs);
-        isReady &= shard.Now.MonotonicMicros >= _repliesWaitForLogUntilMicros;
+        isReady = request.IsOutdated || (isReady && shard.Now.MonotonicMicros >= _repliesWaitForLogUntilMicros);
         bool mayBeApplied = request.MayBeApplied && !request.IsUnwrittenHedge;
         if (request.OriginNode == shard.View.Self) // a hedge (duplicate attempt) that this node sent to itself
             shard.StalledForwards.OnLocalReply(request.OriginOperation, refused, mayBeApplied, reply);

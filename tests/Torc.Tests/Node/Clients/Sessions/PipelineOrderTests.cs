@@ -468,7 +468,7 @@ public class PipelineOrderTests
     /// </summary>
     [Theory]
     [InlineData("SET KEY 2", "GET KEY", "^\\+OK \\$1 2$", "2")]
-    [InlineData("SET KEY 2", "SET KEY 3", "^-UNAVAILABLE .* \\+OK$", "3")]
+    [InlineData("SET KEY 2", "SET KEY 3", "^\\+OK \\+OK$", "3")] // the second waits for the first
     [InlineData("INCR KEY", "INCR KEY", "^-UNAVAILABLE .* :2$", "2")]
     [InlineData("GET KEY", "GET KEY", "^\\$1 1 \\$1 1$", "1")]
     public void A_refused_request_is_not_retried_after_the_next_request_has_run(string first, string second, string replies, string finalValue)

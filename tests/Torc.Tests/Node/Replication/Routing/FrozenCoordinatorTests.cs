@@ -287,6 +287,24 @@ public sealed class FrozenCoordinatorTests
         Await(First).ShouldBe($"$5000 {job}");
     }
 
+    /// <summary>Each replica believes that only it is sick, so the first SET comes back to its node.</summary>
+    [Fact]
+    public void A_SET_does_not_overtake_one_that_has_come_back_to_its_own_node()
+    {
+        _cluster.Kill(_nodes[2].Index);
+        _cluster.Elapse(100);
+        MakeSick(First);
+        First.SendPipelined("SET k a", "SET k b");
+        MakeSick(_nodes[1]);
+        int forwards = _nodes[1].ForwardsReceived;
+
+        _cluster.Run();
+
+        First.TakeOutput().ShouldBe("+OK +OK");
+        _nodes[1].ForwardsReceived.ShouldBe(forwards + 1);
+        First.CallAndWait("GET", "k").ShouldBe("$1 b");
+    }
+
     private static void MakeSick(LoopNode node) => MakeSickIn(node, node);
 
     private static void MakeSickIn(LoopNode observer, LoopNode sick)
