@@ -36,23 +36,26 @@ public sealed class RacingWriteTests(ITestOutputHelper output)
         });
     }
 
-    /// <summary>The clients' nodes are not replicas of many keys, and forward those SETs.</summary>
     [SystemFact]
-    public void Forwarded_SETs_succeed_while_one_node_freezes_and_another_is_killed()
+    public void Forwarded_SETs_succeed_while_a_node_is_frozen() =>
+        SetDuring(static node => node.Process.Signal(Signals.Pause));
+
+    [SystemFact]
+    public void Forwarded_SETs_succeed_when_a_node_is_killed() => SetDuring(static node => node.Kill());
+
+    /// <summary>Of five nodes, those of the clients are not replicas of many keys, and forward their SETs.</summary>
+    private static void SetDuring(Action<TorcNode> fail)
     {
+        const int SetsEach = 200;
         using TorcCluster cluster = TorcCluster.Start(5);
         SetClient[] clients =
-            [.. Enumerable.Range(0, 3 * ClientsPerNode).Select(number => new SetClient(cluster[number % 3], number))];
-        int Sets() => clients.Sum(static client => client.Sets);
+            [.. Enumerable.Range(0, 4 * ClientsPerNode).Select(number => new SetClient(cluster[number % 4], number))];
+        int FewestSets() => clients.Min(static client => client.Sets);
         Run(clients, () =>
         {
-            AwaitMore(clients, Sets, Grants);
-            cluster[3].Process.Signal(Signals.Pause);
-            AwaitMore(clients, () => clients.Min(static client => client.Sets), Grants);
-            cluster[3].Process.Signal(Signals.Continue);
-            cluster.WaitUntilReady();
-            cluster[4].Kill();
-            AwaitMore(clients, () => clients.Min(static client => client.Sets), Grants);
+            AwaitMore(clients, FewestSets, SetsEach);
+            fail(cluster[4]);
+            AwaitMore(clients, FewestSets, SetsEach);
         });
     }
 
