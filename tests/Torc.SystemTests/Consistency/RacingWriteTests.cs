@@ -47,7 +47,7 @@ public sealed class RacingWriteTests(ITestOutputHelper output)
     private static void SetDuring(Action<TorcNode> fail)
     {
         const int SetsEach = 200;
-        using TorcCluster cluster = TorcCluster.Start(5);
+        using TorcCluster cluster = TorcCluster.Start(5, "--partitions=16", "--shards=1");
         SetClient[] clients =
             [.. Enumerable.Range(0, 4 * ClientsPerNode).Select(number => new SetClient(cluster[number % 4], number))];
         int FewestSets() => clients.Min(static client => client.Sets);
