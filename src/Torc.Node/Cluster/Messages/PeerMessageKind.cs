@@ -89,6 +89,7 @@ public enum PeerMessageKind : byte
     RecordReply = 66,
 
     LongReply = 70, // the reply of a forwarded command, if it is too long to be recorded in the row
+    PauseEnded = 71, // an update that had asked the replicas to pause their plain writes has ended
 
     SeriesSurvey = 77, // a step of deleting commit records
     SeriesSurveyReply = 78,

@@ -75,6 +75,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private ExpiredParts _expired; // what the latest write removes because it has expired
     private EarlierOutcome _earlier;
     private int _attempts;
+    private ushort _partition; // the request may have been reused when the operation ends
     private long _yieldsUntilMicros; // until then, a retry waits for a rival's write
 
     /// <summary>What is known about the attempts of this request that have been sent so far.</summary>
@@ -194,6 +195,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _maySkipRead = true;
         _yieldsUntilMicros = 0;
         _attempts = 0;
+        _partition = Request.Partition;
+    }
+
+    protected override void OnEnded()
+    {
+        if (IsStarving)
+            Shard.ForQuorum.StarvedKeys.EndPauses(_partition, DbKeyHash);
     }
 
     protected override void OnStart()

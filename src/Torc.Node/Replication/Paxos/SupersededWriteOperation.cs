@@ -61,7 +61,11 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
         VersionLowerBound = first.Version;
     }
 
-    protected override void OnEnded() => merged.OnLaterWriteEnded(IsAcknowledged);
+    protected override void OnEnded()
+    {
+        base.OnEnded();
+        merged.OnLaterWriteEnded(IsAcknowledged);
+    }
 
     /// <summary>Unless the request has a version, another coordinator would run it as a new plain write.</summary>
     protected override void OnCannotCoordinate()

@@ -30,7 +30,7 @@ internal sealed class ShardForQuorum(Shard shard) : ShardCore(shard)
     public OverlappingWrites OverlappingWrites { get; } = new(); // the unanswered plain writes of each key
     public Relays Relays => Shard.Relays; // sends a write only once to each remote data center
     public RemoteWrites RemoteWrites => Shard.RemoteWrites; // measures the lag of other data centers
-    public StarvedKeys StarvedKeys { get; } = new(new ShardCore(shard)); // the keys whose plain writes pause
+    public StarvedKeys StarvedKeys => field ??= new StarvedKeys(this); // the keys whose plain writes pause
 
     // Other components of the shard.
     public KeyAccessTracker Accesses => Shard.Accesses; // idle times and access frequencies of keys

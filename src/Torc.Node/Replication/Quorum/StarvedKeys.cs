@@ -1,13 +1,13 @@
-using Torc.Node.Replication.Shards;
+using Torc.Node.Cluster.Messages;
 
 namespace Torc.Node.Replication.Quorum;
 
 /// <summary>
 /// The keys on which another node's update has been preempted several times. A plain write takes one round trip and
 /// ignores older promises, so a stream of them would preempt every attempt of an update or a retried SET until it timed
-/// out. This node's plain writes of such a key therefore pause briefly.
+/// out. This node's plain writes of such a key therefore pause until that update has ended, or briefly at most.
 /// </summary>
-internal sealed class StarvedKeys(ShardCore shard)
+internal sealed class StarvedKeys(ShardForQuorum shard)
 {
     private const int Slots = 64; // keys that share a slot replace each other
 
@@ -26,11 +26,26 @@ internal sealed class StarvedKeys(ShardCore shard)
             _pauses[dbKeyHash % Slots] = (dbKeyHash, shard.Deadline(pauseMs));
     }
 
-    /// <summary>Ends a pause, because an update's row has arrived.</summary>
-    public void Remove(ulong dbKeyHash)
+    /// <summary>Tells the other replicas that the update which asked them to pause has ended.</summary>
+    public void EndPauses(ushort partition, ulong dbKeyHash)
     {
-        if (MustPause(dbKeyHash))
-            _pauses[dbKeyHash % Slots] = (dbKeyHash, shard.Now.MonotonicMicros);
+        foreach (ushort node in shard.View.Map!.ReplicasOf(partition))
+        {
+            if (node == shard.View.Self || !shard.View.IsUp(node))
+                continue;
+            PeerBuffer to = shard.Outbox.Immediate(node);
+            to.Begin(PeerMessageKind.PauseEnded, partition).WriteUInt64(dbKeyHash);
+            to.End();
+        }
+    }
+
+    public void OnPauseEnded(in PeerMessage message)
+    {
+        ulong dbKeyHash = new ByteReader(message.Body).ReadUInt64();
+        if (!MustPause(dbKeyHash))
+            return;
+        _pauses[dbKeyHash % Slots] = (dbKeyHash, shard.Now.MonotonicMicros);
+        shard.Locks.WakeParkedWork();
     }
 
     public bool MustPause(ulong dbKeyHash)

@@ -88,6 +88,12 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     /// <summary>Whether this is a SET for which its connection's later writes of the key have to wait.</summary>
     public bool IsExclusive { get; private set; }
 
+    /// <summary>
+    /// Whether this is such a SET, and too few replicas are left to find out its outcome. It then fails at once,
+    /// because its connection's next SETs could succeed in a sloppy quorum.
+    /// </summary>
+    public bool HasLostMajority => IsExclusive && !ForwardedSets.HasMajority(Shard, _request.Partition);
+
     public bool CanHedge => (_hasRequestId || !_request.SenderVersion.IsNone)
         && !_isHedged && _request.Session is not null && !RequestRouting.IsCommit(_request);
 
@@ -287,7 +293,11 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
 
     public override void OnTick()
     {
-        if (!IsWaiting)
+        if (_hasRequestId && !_isHedged && HasLostMajority)
+        {
+            GiveUp("a majority of its replicas is down");
+        }
+        else if (!IsWaiting)
         {
             Shard.Stalls.Watch(_node);
             _direct?.OnTick();
@@ -395,13 +405,18 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
             TryAnotherCoordinator();
             return;
         }
+        GiveUp("its coordinator did not answer in time");
+    }
+
+    private void GiveUp(string why)
+    {
         Shard.RefusedForwards.Forget(this);
         if (!IsWaiting)
             Shard.HoldLocations.OnAbandoned(_request, _node);
         if (IsWaiting && _refusal is not null)
             Refuse();
         else
-            Fail("its coordinator did not answer in time");
+            Fail(why);
     }
 
     /// <summary>

@@ -33,7 +33,7 @@ internal static class ForwardedSets
         && request is { WriteLevel: ConsistencyLevel.Quorum, Policy: KeyspacePolicy.Lww, MayBeApplied: false }
         && shard.View.Map is { Level: >= ClusterLevel.ResentSets, DataCenterCount: 1, ReplicasPerPartition: > 2 } map
         && !map.IsMoving(request.Partition) && RequestRouting.SupportsAtomicUpdate(map, request)
-        && shard.View.MayAssignTimestamps && HasMajority(shard, map, request.Partition)
+        && shard.View.MayAssignTimestamps && HasMajority(shard, request.Partition)
         && IsAlone(shard, ForwardSequence.Of(request));
 
     public static void AssignVersion(ShardForRouting shard, Request request, ushort coordinator)
@@ -56,21 +56,10 @@ internal static class ForwardedSets
             && request is { Kind: CommandKind.Write, Policy: KeyspacePolicy.Lww };
     }
 
+    public static bool HasMajority(ShardCore shard, ushort partition) =>
+        shard.CountUsableReplicas(partition) > shard.View.Map!.ReplicasOf(partition).Length / 2;
+
     private static bool IsAlone(ShardForRouting shard, in ForwardSequence sequence) =>
         !shard.Operations.HasForwardOn(sequence.DbKeyHash)
         || !(shard.RefusedForwards.HasWaiting(sequence) || shard.Operations.IsForwarding(sequence));
-
-    private static bool HasMajority(ShardCore shard, ClusterMap map, ushort partition)
-    {
-        ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
-        int usable = 0;
-        foreach (ushort node in replicas)
-        {
-            bool isUsable = node == shard.View.Self
-                ? shard.IsInSync(partition)
-                : shard.View.IsUp(node) && shard.View.IsPeerInSync(node, partition);
-            usable += isUsable ? 1 : 0;
-        }
-        return usable > replicas.Length / 2;
-    }
 }

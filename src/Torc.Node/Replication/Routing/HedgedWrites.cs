@@ -108,7 +108,8 @@ internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation
         {
             long ageMs = write.AgeMs;
             bool isLost = _phase == Phase.GivenUp
-                || (_phase == Phase.Undecided && (_mayHaveWritten || write.OriginalCoordinatorReply is not null));
+                || (_phase == Phase.Undecided && (_mayHaveWritten || write.OriginalCoordinatorReply is not null))
+                || (write.OriginalCoordinatorReply is [] && write.HasLostMajority);
             if (_phase != Phase.Sent && CanUse(write.OriginalCoordinatorReply))
             {
                 TakeFirst().EndHedging(write.OriginalCoordinatorReply, isLocal: false);

@@ -27,14 +27,9 @@ internal sealed class RefusedForwards(OperationTable operations)
     public bool IsEmpty => _reroutedCounts.Count == 0;
 
     /// <summary>Whether a client's write could overtake an earlier one if it went to this coordinator now.</summary>
-    public bool CouldOvertake(Request request, int coordinator)
-    {
-        bool isExpected = coordinator == request.Coordinator;
-        if ((isExpected && _reroutedCounts.Count == 0) || request == _resumed || !ForwardSequence.IsOrdered(request))
-            return false;
-        ForwardSequence sequence = ForwardSequence.Of(request);
-        return _reroutedCounts.ContainsKey(sequence) || (!isExpected && operations.IsForwarding(sequence));
-    }
+    public bool CouldOvertake(Request request, int coordinator) => FollowsRerouted(request)
+        || (coordinator != request.Coordinator && request != _resumed && ForwardSequence.IsOrdered(request)
+            && operations.IsForwarding(ForwardSequence.Of(request)));
 
     /// <summary>Whether a client's write has to wait for a rerouted one, whichever coordinator it goes to.</summary>
     public bool FollowsRerouted(Request request) => _reroutedCounts.Count > 0 && request != _resumed

@@ -25,7 +25,7 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
             PeerMessageKind.Forward or PeerMessageKind.IdentifiedForward or PeerMessageKind.Envelope
                 or PeerMessageKind.Routes or PeerMessageKind.Claim or PeerMessageKind.Resolved
                 or PeerMessageKind.ForwardReply or PeerMessageKind.RowWanted or PeerMessageKind.List
-                or PeerMessageKind.ListReply
+                or PeerMessageKind.ListReply or PeerMessageKind.PauseEnded
                 or (>= PeerMessageKind.TreeRoots and <= PeerMessageKind.TreeNodesReply) => false,
             PeerMessageKind.WriteReply or PeerMessageKind.ReadReply or PeerMessageKind.ProposalRefusal =>
                 shard.Operations.Find(body.ReadUInt64()) is not null,
@@ -57,6 +57,9 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                 break;
             case PeerMessageKind.LongReply:
                 shard.LongReplies.Handle(from, message);
+                break;
+            case PeerMessageKind.PauseEnded:
+                shard.For.Quorum.StarvedKeys.OnPauseEnded(message);
                 break;
             case PeerMessageKind.Barrier or PeerMessageKind.BarrierReply: // a step in starting a change feed
                 shard.FeedLifecycle.Handle(from, message);

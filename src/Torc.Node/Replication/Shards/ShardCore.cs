@@ -38,6 +38,18 @@ internal class ShardCore(Shard shard)
     public bool IsMemberOf(int partition) => Shard.IsMemberOf(partition); // a current or future replica
     public bool IsInSync(int partition) => Shard.IsInSync(partition); // the replica is not catching up
 
+    /// <summary>Counts the partition's replicas that are up and in sync.</summary>
+    public int CountUsableReplicas(ushort partition)
+    {
+        int usable = 0;
+        foreach (ushort node in View.Map!.ReplicasOf(partition))
+        {
+            if (node == View.Self ? IsInSync(partition) : View.IsUp(node) && View.IsPeerInSync(node, partition))
+                usable++;
+        }
+        return usable;
+    }
+
     // Stored data.
     public LocalRows Rows => Shard.Rows;
     public ShardStore Store => Shard.Store;

@@ -241,15 +241,9 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     private bool IsUpdateCheap(Request write)
     {
         ClusterMap map = Shard.View.Map!;
-        bool isCheap = write.WriteLevel == ConsistencyLevel.Quorum && map.DataCenterCount == 1
-            && !map.IsMoving(write.Partition) && !Shard.IsStorageFull();
-        foreach (ushort node in map.ReplicasOf(write.Partition))
-        {
-            isCheap &= node == Shard.View.Self
-                ? Shard.IsInSync(write.Partition)
-                : Shard.View.IsUp(node) && Shard.View.IsPeerInSync(node, write.Partition);
-        }
-        return isCheap;
+        return write.WriteLevel == ConsistencyLevel.Quorum && map.DataCenterCount == 1
+            && !map.IsMoving(write.Partition) && !Shard.IsStorageFull()
+            && Shard.CountUsableReplicas(write.Partition) == map.ReplicasOf(write.Partition).Length;
     }
 
     private Request CopyOf(Request write, CommandKind kind)

@@ -41,6 +41,9 @@ internal sealed class KeyLocks
     /// <summary>Some work was parked because of a lock or a claim.</summary>
     public bool HasParkedWaiters { get; set; }
 
+    /// <summary>Resumes all parked work at the end of this turn, instead of on the next tick.</summary>
+    public void WakeParkedWork() => ShouldWakeWaiters = HasParkedWaiters = true;
+
     /// <summary>
     /// Returns the oldest holder of the key's lock, as that batch's part (its keys on this shard). Check again after
     /// waiting for it, because there may be other holders.

@@ -481,6 +481,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
 
     protected override void OnEnded()
     {
+        base.OnEnded();
         AbandonConfirming();
         _claim.Withdraw();
         if (_isAwaiting)

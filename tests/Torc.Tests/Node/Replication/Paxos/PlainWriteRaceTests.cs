@@ -67,6 +67,30 @@ public sealed class PlainWriteRaceTests
         }
     }
 
+    /// <summary>Messages are delivered without a tick, so nothing but the end of the update can wake the SETs.</summary>
+    [Fact]
+    public void SETs_that_paused_for_an_update_continue_as_soon_as_it_ends()
+    {
+        NodeOptions options = LoopCluster.TwoRounds with { HotKeys = new HotKeyOptions { Coalesces = false } };
+        var cluster = new LoopCluster(3, shards: 1, options: options, order: PipelineOrder.Key);
+        cluster[0].ClockErrorMs = 5;
+        cluster[0].CallAndWait("SET", "key", "1").ShouldBe("+OK");
+        cluster[1].Send("INCR", "key").ShouldBeEmpty();
+        bool hasPaused = false;
+        for (int ms = 0; !cluster[1].IsIdle; ms++)
+        {
+            ms.ShouldBeLessThan(options.OperationTimeoutMs);
+            cluster[0].Receive("SET key 1\r\n"u8);
+            cluster.ElapseOneHop();
+            hasPaused |= cluster[0].Node.Shards[0].IsWaitingForLogSpace;
+        }
+
+        cluster.Run();
+
+        hasPaused.ShouldBeTrue();
+        cluster[0].IsIdle.ShouldBeTrue();
+    }
+
     /// <summary>The row does not record so long a reply, and a SET preempts the first attempt at any step.</summary>
     [Theory]
     [InlineData(0, 1)]

@@ -175,13 +175,7 @@ public sealed class ForwardedSetTests
     {
         foreach ((StagedCluster stage, string key) in Stages())
         {
-            stage.Delay(static (from, to, _) => (from, to) is (N, A));
-            stage.Call(N, $"SET {key} 10").ShouldBeEmpty();
-            stage.Cluster.WallMs += 5;
-            stage.Call(A, $"SET {key} 15").ShouldBe("+OK");
-            stage.Heal();
-            stage.Await(N, 20).ShouldBe("+OK");
-            int first = Enumerable.Range(A, N).First(role => stage[role].Index == stage[N].ReplicasOf(key)[0]);
+            int first = Contend(stage, key);
             stage.Delay((from, to, _) => (from, to) == (first, N));
             stage.Call(N, $"SET {key} 20").ShouldBeEmpty();
 
@@ -189,6 +183,25 @@ public sealed class ForwardedSetTests
 
             stage.Await(N, HedgeMsMax).ShouldBe("+OK");
             stage.Call(N, $"GET {key}").ShouldBe("$2 20");
+        }
+    }
+
+    /// <summary>The connection's next SETs could succeed in a sloppy quorum, so they must not wait.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_SET_fails_at_once_if_a_majority_dies_with_its_coordinator(bool isContended)
+    {
+        foreach ((StagedCluster stage, string key) in Stages())
+        {
+            int coordinator = isContended ? Contend(stage, key) : A;
+            stage.Delay((from, to, _) => (from, to) == (coordinator, N));
+            stage.Call(N, $"SET {key} 20").ShouldBeEmpty();
+
+            stage.Kill(coordinator);
+            stage.Kill(coordinator == B ? C : B);
+
+            stage.Await(N, HedgeMsMax).ShouldStartWith("-TIMEOUT");
         }
     }
 
@@ -251,6 +264,18 @@ public sealed class ForwardedSetTests
 
             received.ShouldBe([Kind.Write]);
         }
+    }
+
+    /// <summary>Makes N send its SETs of the key as updates, and returns the role of their coordinator.</summary>
+    private static int Contend(StagedCluster stage, string key)
+    {
+        stage.Delay(static (from, to, _) => (from, to) is (N, A));
+        stage.Call(N, $"SET {key} 10").ShouldBeEmpty();
+        stage.Cluster.WallMs += 5;
+        stage.Call(A, $"SET {key} 15").ShouldBe("+OK");
+        stage.Heal();
+        stage.Await(N, 20).ShouldBe("+OK");
+        return Enumerable.Range(A, N).First(role => stage[role].Index == stage[N].ReplicasOf(key)[0]);
     }
 
     private static void ShouldSettleAt(StagedCluster stage, string key, string value)
