@@ -42,6 +42,8 @@ internal sealed class HoldLocations(ShardForHolds shard)
     {
         CommandSpec spec = request.Spec;
         bool endsLock = HoldCommands.IsRelease(spec);
+        if (endsLock && request is { Session: null, Owner: null })
+            ReleaseIfPassedOn(request, shard.View.Self);
         if (!(endsLock || HoldCommands.IsExtend(spec) || RemoteRunCommand.Is(spec)) || request.Session is null)
             return Router.None;
         (ulong, ulong) id = IdOf(request);
@@ -52,7 +54,9 @@ internal sealed class HoldLocations(ShardForHolds shard)
             Release(request, node);
             return Router.None;
         }
-        if (!endsLock)
+        if (endsLock)
+            ReleaseIfPassedOn(request, node);
+        else
             _recent[id] = node;
         bool canServe = shard.View.Map!.IsReplica(request.Partition, node)
             && (node != shard.View.Self || shard.IsInSync(request.Partition));
@@ -68,6 +72,22 @@ internal sealed class HoldLocations(ShardForHolds shard)
     {
         if (HoldCommands.IsHold(request.Spec) && shard.View.Map!.Level >= ClusterLevel.StallDetection)
             Release(request, node);
+    }
+
+    /// <summary>
+    /// A node from which the partition has moved away passes requests on, so any of the replicas may have the hold that
+    /// was sent to it.
+    /// </summary>
+    private void ReleaseIfPassedOn(Request request, ushort asked)
+    {
+        ClusterMap map = shard.View.Map!;
+        if (map.IsReplica(request.Partition, asked) || map.Level < ClusterLevel.StallDetection)
+            return;
+        foreach (ushort node in map.ReplicasOf(request.Partition))
+        {
+            if (shard.View.IsUp(node))
+                Release(request, node);
+        }
     }
 
     /// <summary>Sends a release, which the stalled node handles when it resumes. Nothing waits for the reply.</summary>
