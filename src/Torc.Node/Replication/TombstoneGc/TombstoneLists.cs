@@ -93,7 +93,9 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
     public void OnFound(in RecordKey key, in RowView tombstone)
     {
         TombstoneList list = Add(key, tombstone);
-        if (tombstone.MaxVersion.Stamp <= shard.GcWatermarks.Of(key.Partition).GcWatermark)
+        // An agreement in progress collects only what this replica had listed when it closed the timestamp.
+        if (shard.GcWatermarks.Of(key.Partition) is var own
+            && tombstone.MaxVersion.Stamp <= Math.Max(own.GcWatermark, own.ClosedUpTo))
             list.MarkStragglers();
     }
 

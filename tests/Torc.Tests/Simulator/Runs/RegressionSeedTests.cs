@@ -1,0 +1,20 @@
+using Torc.Simulator;
+using Torc.Simulator.Runs;
+
+namespace Torc.Tests.Simulator.Runs;
+
+/// <summary>Runs of <c>--mix all</c> that reach a rare situation.</summary>
+public sealed class RegressionSeedTests
+{
+    [Theory]
+    // A node passes a hold on, because its partition has moved away.
+    [InlineData(130_531, "--healthy --minutes 0.3")]
+    // After a restart, a scan finds a tombstone while a watermark is being agreed.
+    [InlineData(130_759, "--only-transactions --nodes 5 --shards 3 --no-paging --minutes 0.5")]
+    public void The_run_breaks_no_invariant(ulong seed, string options)
+    {
+        RunResult result = SimulationRun.Run(CommandLine.TryParse(options.Split(' '), out _)!.PlanOf(seed));
+
+        result.Violations.ShouldBeEmpty(RunReport.Violations(result));
+    }
+}
