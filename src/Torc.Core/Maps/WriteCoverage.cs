@@ -26,7 +26,9 @@ public static class WriteCoverage
         ReplicaSet acknowledging = map.Keyspaces.Any(static keyspace => keyspace.MayHaveSloppyWrites)
             ? WithHinted(missing, map, replicas, withMissingHints)
             : missing;
-        return map.Keyspaces.Select(static keyspace => keyspace.Write).Append(ConsistencyLevel.Quorum).Distinct()
+        // The clients of an active-active database write locally even if its default level has been raised.
+        return map.Keyspaces.Select(static keyspace => keyspace.Write).Append(ConsistencyLevel.Quorum)
+            .Append(map.HasActiveActive ? ConsistencyLevel.LocalQuorum : ConsistencyLevel.Quorum).Distinct()
             .Any(level => coordinators.Any(node => LevelRules.Of(map, level, partition, node).IsMetBy(acknowledging)));
     }
 

@@ -11,6 +11,7 @@ public sealed class ActiveActiveRunTests
     [InlineData(3UL)]
     [InlineData(202612310707UL)] // a read finds another data center's chunked row before its chunks have arrived
     [InlineData(202612310960UL)] // a retried GETDEL loses a conflict while its first attempt is still running
+    [InlineData(130_117UL)] // the smaller data center is cut off for longer than tombstone collection waits for a node
     public void Data_centers_keep_their_guarantees_under_network_partitions_and_node_faults(ulong seed)
     {
         ActiveActiveResult result = ActiveActiveRun.Run(seed);
