@@ -12,9 +12,7 @@ namespace Torc.Tests.Simulator.Checkers;
 /// </summary>
 public class MapCheckerTests
 {
-    private static readonly ClusterMap First = Planner.Create(
-        [.. Enumerable.Range(0, 3).Select(id => new NodeInfo((ushort)id, $"10.0.0.{id}:7379", $"10.0.0.{id}", 6379, 8379, "", "", 1, (ulong)id + 1))],
-        4, 3, [new KeyspaceSettings(0, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum)], out _);
+    private static readonly ClusterMap First = FormedWith(1, 2, 3);
 
     private readonly MapChecker _checker = new();
 
@@ -46,6 +44,25 @@ public class MapCheckerTests
         _checker.Persisted(1, 1, First);
         _checker.Violations.Select(violation => violation.Invariant).ShouldBe([9]);
     }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_second_first_map_is_reported_unless_all_disks_with_the_earlier_one_were_wiped(bool hasSpread)
+    {
+        _checker.Persisted(0, 1, First);
+        if (hasSpread)
+            _checker.Persisted(1, 2, First);
+
+        _checker.Persisted(0, 4, FormedWith(4, 2, 3));
+
+        _checker.Violations.Count.ShouldBe(hasSpread ? 1 : 0);
+    }
+
+    private static ClusterMap FormedWith(params ulong[] births) => Planner.Create(
+        [.. births.Select(static (birth, id) =>
+            new NodeInfo((ushort)id, $"10.0.0.{id}:7379", $"10.0.0.{id}", 6379, 8379, "", "", 1, birth))],
+        4, 3, [new KeyspaceSettings(0, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum)], out _);
 
     private static ClusterMap With(ConsistencyLevel level) =>
         ChangePlanner.Plan(First, new ChangeRequest.Keyspaces([new KeyspaceSettings(0, level, ConsistencyLevel.Quorum)])).FirstMap!;
