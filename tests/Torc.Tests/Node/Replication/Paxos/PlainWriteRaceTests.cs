@@ -74,20 +74,21 @@ public sealed class PlainWriteRaceTests
         NodeOptions options = LoopCluster.TwoRounds with { HotKeys = new HotKeyOptions { Coalesces = false } };
         var cluster = new LoopCluster(3, shards: 1, options: options, order: PipelineOrder.Key);
         cluster[0].ClockErrorMs = 5;
-        cluster[0].CallAndWait("SET", "key", "1").ShouldBe("+OK");
-        cluster[1].Send("INCR", "key").ShouldBeEmpty();
-        bool hasPaused = false;
-        for (int ms = 0; !cluster[1].IsIdle; ms++)
+        string key = Enumerable.Range(0, 20).Select(static number => $"key{number}")
+            .First(key => cluster[0].ReplicasOf(key)[0] == 2);
+        for (int ms = 0; !cluster[0].Node.Shards[0].IsWaitingForLogSpace; ms++)
         {
-            ms.ShouldBeLessThan(options.OperationTimeoutMs);
-            cluster[0].Receive("SET key 1\r\n"u8);
+            ms.ShouldBeLessThan(options.OperationTimeoutMs, "no SET has paused");
+            cluster[0].SendPipelined($"SET {key} 1");
+            if (cluster[2].IsIdle)
+                cluster[2].SendPipelined($"INCR {key}");
             cluster.ElapseOneHop();
-            hasPaused |= cluster[0].Node.Shards[0].IsWaitingForLogSpace;
         }
+        while (!cluster[2].IsIdle)
+            cluster.ElapseOneHop();
 
         cluster.Run();
 
-        hasPaused.ShouldBeTrue();
         cluster[0].IsIdle.ShouldBeTrue();
     }
 
