@@ -54,7 +54,7 @@ internal static class SubsetCommands
         context.Issue(request);
     }
 
-    private static CommandSpec Make(string name, int arity, ReadHandler handler, string summary) => new()
+    public static CommandSpec Make(string name, int arity, ReadHandler handler, string summary) => new()
     {
         Name = name,
         Arity = arity,
@@ -122,7 +122,7 @@ internal static class SubsetCommands
     /// <summary>
     /// Replies with a subset. Its expiry time and version are zero, because it is never written back.
     /// </summary>
-    private static void Answer(ByteWriter reply, RowKind kind, ReadOnlySpan<byte> packed)
+    public static void Answer(ByteWriter reply, RowKind kind, ReadOnlySpan<byte> packed)
     {
         reply.ArrayHeader(5);
         reply.BulkInteger((int)kind);

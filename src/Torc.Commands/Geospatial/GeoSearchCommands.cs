@@ -1,4 +1,5 @@
 using Torc.Commands.Collections;
+using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
@@ -39,6 +40,7 @@ internal static class GeoSearchCommands
             "Finds the members within a radius of a point. This is the read-only form of GEORADIUS."),
         MakeReadOnly("georadiusbymember_ro", -5, "3.2.10", MemberSyntax, GeoSearchForm.RadiusByMember,
             "Finds the members within a radius of another member. This is the read-only form of GEORADIUSBYMEMBER."),
+        GeoSubsetCommand.Spec,
     ];
 
     /// <summary>
@@ -117,7 +119,17 @@ internal static class GeoSearchCommands
     /// <summary>Runs the search and stores the results in the destination key.</summary>
     private sealed class Plan(GeoSearchForm form, int sourceAt) : CollectionsPlan
     {
+        protected override bool ReadsSubsets => true;
+
         protected override void AddSources(CommandBuffer arguments, List<int> sources) => sources.Add(sourceAt);
+
+        protected override bool TryAskForSubset(PlanContext context, int keyAt)
+        {
+            if (context.Session.View.Map!.Level < ClusterLevel.GeoSubsets)
+                return false;
+            GeoSubsetCommand.Ask(context, keyAt, form);
+            return true;
+        }
 
         protected override void Combine(PlanContext context, FetchedValue?[] rows)
         {

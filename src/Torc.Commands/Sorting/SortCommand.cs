@@ -18,6 +18,7 @@ internal static class SortCommand
             "Orders the contents of a list, set or sorted set, and returns the result or stores it as a list.")
             with { EventsOfPlan = EventsOf },
         Make("sort_ro", "7.0.0", Syntax, mayStore: false, "Like SORT, but read-only."),
+        SortWindowCommand.Spec,
     ];
 
     private static CommandSpec Make(string name, string since, string syntax, bool mayStore, string summary) => new()
@@ -83,12 +84,14 @@ internal static class SortCommand
         private RowKind _kind;
         private FetchedValue? _result;
         private int _count;
+        private bool _readsWindow; // the replica applies LIMIT
 
         protected override bool IsReading => _step != Step.Store;
 
         public override void Start(PlanContext context)
         {
             SortOptions.TryParse(context.Arguments, mayStore, out _options);
+            _readsWindow = SortWindowCommand.Applies(context, _options);
             Begin(context, 1);
         }
 
@@ -96,6 +99,9 @@ internal static class SortCommand
         {
             switch (_step)
             {
+                case Step.ReadKey when _readsWindow:
+                    SortWindowCommand.Ask(context);
+                    break;
                 case Step.ReadKey:
                     FetchedValue.Fetch(context, context.Arguments[1], context.Call.ReadLevel);
                     break;
@@ -167,7 +173,7 @@ internal static class SortCommand
                 context.Finish();
                 return;
             }
-            (int first, int count) = _options.Limit(_elements.Count);
+            (int first, int count) = _readsWindow ? (0, _elements.Count) : _options.Limit(_elements.Count);
             _elements.RemoveRange(first + count, _elements.Count - first - count);
             _elements.RemoveRange(0, first);
             _keyPatterns = _options.Get.FindAll(static pattern => pattern.NamesKey);
@@ -193,7 +199,7 @@ internal static class SortCommand
             {
                 byte[]? weight = _options.By is null ? _elements[i] : _found[i];
                 double number = 0;
-                if (!_options.IsAlphabetic && weight is { Length: > 0 } && !ArgumentText.TryDouble(weight, out number))
+                if (!_options.IsAlphabetic && !SortKey.TryNumber(weight, out number))
                     return false;
                 keys[i] = new SortKey(number, _options.IsAlphabetic ? weight : null, _elements[i], i);
             }
@@ -258,21 +264,6 @@ internal static class SortCommand
                     context.Reply.Null(context.Call.Protocol);
             }
             context.Finish();
-        }
-    }
-
-    /// <param name="Number">The numeric weight, which is 0 with ALPHA.</param>
-    /// <param name="Text">The weight with ALPHA. A missing weight is null, and sorts first.</param>
-    /// <param name="Element">The element itself, which breaks ties.</param>
-    /// <param name="Position">The element's index before sorting.</param>
-    private readonly record struct SortKey(double Number, byte[]? Text, byte[] Element, int Position)
-    {
-        public int CompareWeights(in SortKey other)
-        {
-            int order = Number.CompareTo(other.Number);
-            if (order == 0)
-                order = (Text is not null).CompareTo(other.Text is not null);
-            return order != 0 ? order : Text.AsSpan().SequenceCompareTo(other.Text);
         }
     }
 

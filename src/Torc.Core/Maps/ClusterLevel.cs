@@ -294,6 +294,12 @@ public static class ClusterLevel
     /// <summary>From this level on a forwarded SET carries its version, so that it can be sent again.</summary>
     public const byte ResentSets = 10;
 
+    /// <summary>From this level on a replica applies the LIMIT of a SORT.</summary>
+    public const byte SortWindows = 10;
+
+    /// <summary>From this level on a replica runs a geospatial search whose result is stored.</summary>
+    public const byte GeoSubsets = 10;
+
     /// <summary>From this level on replicas keep the replies that are too long to be recorded in a row.</summary>
     public const byte LongReplies = 10;
 

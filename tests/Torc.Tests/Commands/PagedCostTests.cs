@@ -49,6 +49,54 @@ public sealed class PagedCostTests
             "SINTER set set", "SUNION set few", "SDIFF set few", "ZRANGESTORE out zset 0 -1", "SORT set ALPHA");
     }
 
+    /// <summary>The reference node is at a cluster level that sorts the whole collection.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(5)]
+    public void A_SORT_with_a_LIMIT_does_not_copy_its_collection(int nodes)
+    {
+        Start(nodes);
+        Fill("RPUSH list", static i => $" {i * 7919 % 1_000}.{new string('0', 40 + (i % 3))}");
+        Fill("SADD set", static i => $" {Name(i * 7919 % Elements)}");
+        Fill("ZADD zset", static i => $" {i * 7919 % 1_000} {Name(i)}");
+        RunOnBoth("SET text value");
+        RunOnBoth("SADD few 3 1 2");
+        RunOnBoth("SET weight-2 two");
+
+        CheckCheap(
+            "SORT list BY nosort LIMIT 7000 3", "SORT_RO zset BY nosort LIMIT 7000 3 DESC",
+            "SORT list BY nosort LIMIT 7998 5 DESC", "SORT zset BY nosort LIMIT 9000 5",
+            "SORT zset BY nosort LIMIT 0 2 STORE out", "LRANGE out 0 -1", "SORT text LIMIT 0 1",
+            "SORT missing LIMIT 0 1", "SORT few LIMIT -1 2 GET weight-* GET #", "SORT few LIMIT 1 9 DESC");
+        foreach (string key in (string[])["list", "set", "zset"])
+        {
+            foreach (string order in (string[])["ASC", "DESC", "ALPHA", "ALPHA DESC", "BY nosort", "BY nosort DESC"])
+            {
+                RunOnBoth($"SORT {key} {order} LIMIT 13 20");
+                RunOnBoth($"SORT {key} {order} LIMIT 0 0");
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(5)]
+    public void A_stored_geospatial_search_reads_only_its_area(int nodes)
+    {
+        Start(nodes);
+        Fill("GEOADD places", static i => $" 10.{i:0000} 50 {Name(i)}");
+        string center = Name(4_000);
+
+        foreach (string search in (string[])
+        [
+            $"GEOSEARCHSTORE out places FROMMEMBER {center} BYRADIUS 50 m DESC COUNT 3 STOREDIST",
+            $"GEOSEARCHSTORE out places FROMMEMBER {center} BYBOX 90 90 m COUNT 2 ANY",
+            $"GEORADIUSBYMEMBER places {center} 30 m STORE out", "GEORADIUS places 10.2 50 30 m STOREDIST out",
+            "GEOSEARCHSTORE out places FROMMEMBER absent BYRADIUS 50 m", "GEORADIUS places 20 50 30 m STORE out",
+        ])
+            CheckCheap(search, "ZRANGE out 0 -1 WITHSCORES");
+    }
+
     [Fact]
     public void Lexicographic_ranges_are_found_without_a_full_scan()
     {
