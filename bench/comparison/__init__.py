@@ -5,7 +5,8 @@
     contests     runs one meeting: start, warm up, measure A B A B, stop
     contenders   how a redis-server, Torc, Garnet, etcd or memcached is started and made ready
     loads        the programs that load a server, and what they report
-    deployed     clusters with a network delay and default durability, against Redis behind the same delay
+    deployed     growth       every command that takes a key, on values of three sizes, against Redis
+    clusters with a network delay and default durability, against Redis behind the same delay
     sites        round trips between data centers, for each deployment and kind of command
     applications the loads that applications send, on three nodes against Redis with replicas
     strings      GET and SET on one node in memory, against Redis and Garnet in the same run

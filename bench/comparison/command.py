@@ -14,6 +14,7 @@ from comparison import (
     machine, nodes, overload, report, scenarios, searches, sites, sizes, startups, statements, strings)
 from comparison.applications import scenario as applications
 from comparison.deployed import feeds, scenario as deployed
+from comparison.growth import catalog as growth_catalog, scenario as growth
 from comparison.paged import catalog as paged_catalog, scenario as paged
 from comparison.processes import Trouble
 from comparison.steady import catalog as steady_catalog, scenario as steady
@@ -60,6 +61,7 @@ scenarios:
   cold        latencies of reads in memory beside reads from disk, with a data set of four times the resident budget
   paged       random reads and writes of every type, with 1 GB of data in 400 MB of memory, against Kvrocks 2.14
   steady      memory, disk, keys and p99 over ten minutes of loads whose data soon goes away; runs only if named
+  growth      how the latency of each command grows with its value, against Redis 8.8; runs only if named
   cache       hit ratios beside redis-server's LRU and LFU, resident memory against maxmemory, and latencies beside eviction
   search      indexes on three nodes: look-ups beside MGET, the cost of a write, sums beside PostgreSQL's, latencies beside scans
   sql         a join of a million rows with a thousand, grouped sums and a top ten on three nodes, beside PostgreSQL
@@ -78,6 +80,7 @@ EXAMPLES = """examples:
   bench/compare paged --load streams --scale 10 --no-peer
   bench/compare steady --load limiter --condition healthy --against HEAD~1 --json limiter.json
   bench/compare steady --combine limiter.json others.json --plots docs/images
+  bench/compare growth --load hash list --placement memory --seconds 0.3
   bench/compare size --keys 5000000 --overwrites 5
   bench/compare cache --cache memory --cache-minutes 60
   bench/compare --against HEAD~1 memory quorum            this build beside another one of Torc
@@ -86,21 +89,23 @@ SCENARIOS_OF_OPTION = {
     "pipeline": list(scenarios.SCENARIOS),
     "entry_nodes": [scenarios.APPLICATIONS],
     "load": [scenarios.APPLICATIONS, scenarios.DEPLOYED, scenarios.PAGED, scenarios.SITES, scenarios.FEED,
-             scenarios.STEADY],
+             scenarios.STEADY, scenarios.GROWTH],
     **dict.fromkeys(steady.OPTIONS, [scenarios.STEADY]),
+    **dict.fromkeys(growth.OPTIONS, [scenarios.GROWTH]),
     **dict.fromkeys(("maxmemory_mb", "data_mb", "scale", "restart", "no_peer", "kvrocks"), [scenarios.PAGED]),
     **dict.fromkeys(("configuration", "round_trip_ms"), [scenarios.DEPLOYED, scenarios.FEED]),
     **dict.fromkeys(("tags", "resume"), [scenarios.DEPLOYED]),
     "setting": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED, scenarios.PAGED, scenarios.FEED,
-                scenarios.STEADY],
-    "redis_server": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED, scenarios.STEADY],
+                scenarios.STEADY, scenarios.GROWTH],
+    "redis_server": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED, scenarios.STEADY, scenarios.GROWTH],
     "warm_up": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.LOOPS, scenarios.DEPLOYED, scenarios.PAGED,
                 scenarios.FEED],
     **dict.fromkeys(("garnet_server", "release"), [scenarios.STRINGS])}
 LOADS_OF_SCENARIO = {scenarios.APPLICATIONS: applications.LOADS, scenarios.DEPLOYED: deployed.STEPS,
                      scenarios.PAGED: paged_catalog.LOADS, scenarios.SITES: sites.LAYOUTS, scenarios.FEED: feeds.LOADS,
-                     scenarios.STEADY: steady_catalog.LOADS}
-WITH_OWN_LOADS = (scenarios.DEPLOYED, scenarios.PAGED, scenarios.SITES, scenarios.FEED, scenarios.STEADY)
+                     scenarios.STEADY: steady_catalog.LOADS, scenarios.GROWTH: growth_catalog.VALUES}
+WITH_OWN_LOADS = (scenarios.DEPLOYED, scenarios.PAGED, scenarios.SITES, scenarios.FEED, scenarios.STEADY,
+                  scenarios.GROWTH)
 WITH_OTHER_BUILD = (*builds.SETUPS, scenarios.FEED, scenarios.STEADY)
 ROUNDS = 5
 
@@ -108,7 +113,7 @@ ROUNDS = 5
 def parse(arguments):
     parser = argparse.ArgumentParser(
         prog="bench/compare", description=ABOUT, epilog=EXAMPLES, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("scenarios", nargs="*", metavar="SCENARIO", help="by default all but steady")
+    parser.add_argument("scenarios", nargs="*", metavar="SCENARIO", help="by default all but steady and growth")
     parser.add_argument("--torc", default=contenders.TORC, type=contenders.find_torc,
                         help="torc.dll, its directory, a built checkout or an executable; default: this tree's Release build")
     parser.add_argument("--against", metavar="BUILD",
@@ -129,6 +134,7 @@ def parse(arguments):
     strings.add_options(parser)
     paged.add_options(parser)
     steady.add_options(parser)
+    growth.add_options(parser)
     larges.add_options(parser)
     backups.add_options(parser)
     caches.add_options(parser)
@@ -199,6 +205,10 @@ def run(options):
             hold_deployed(options, settings, facts, quiet)
         elif name == scenarios.STEADY:
             hold_steady(options, facts, quiet)
+        elif name == scenarios.GROWTH:
+            facts[name] = growth.measure(options, settings, quiet)
+            if cliffs := facts[name]["cliffs"]:
+                facts["failed"] = {f"{len(cliffs)} cases of {name} are cliffs": cliffs}
         elif name == scenarios.APPLICATIONS:
             hold_loads(name, applications.measure, options, settings, facts, quiet)
         elif name == scenarios.STRINGS:

@@ -179,7 +179,7 @@ SCENARIOS = {
 PROGRAMS = {"sites": [], "feed": [], "taming": ["redis-benchmark"],
             "search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"],
             "registers": ["etcd", "redis-benchmark"], "applications": [], "strings": [], "startup": [], "nodes": [],
-            "loops": [], "deployed": [], "paged": [], "overload": [], "steady": [],
+            "loops": [], "deployed": [], "paged": [], "overload": [], "steady": [], "growth": [],
             "floor": ["redis-benchmark"], "cold": [], "join": [], "backup": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 LARGE = "large"
 SIZE = "size"
@@ -204,9 +204,10 @@ PAGED = "paged"
 OVERLOAD = "overload"
 CALIBRATION = "calibration"
 STEADY = "steady"
+GROWTH = "growth"
 DEFAULT_NAMES = (DEPLOYED, *SCENARIOS, APPLICATIONS, STRINGS, LOOPS, STARTUP, NODES, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD,
                  CACHE, SEARCH, SQL, IMPORT, PAGED, OVERLOAD, CALIBRATION, SITES, FEED)
-NAMES = (*DEFAULT_NAMES, STEADY)
+NAMES = (*DEFAULT_NAMES, STEADY, GROWTH)
 
 
 def programs(name):
