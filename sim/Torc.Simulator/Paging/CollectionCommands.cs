@@ -22,14 +22,22 @@ internal sealed class CollectionCommands(CollectionKind kind, SeededRandom rando
     private const int Names = 300, Values = 50, NameDigits = 4, AddedMax = 12, StreamEntriesMax = 50;
 
     /// <summary>
+    /// Hash fields from this name on expire during the run. The model ignores them, because clocks differ, but their
+    /// removal must leave the other fields and the replicas intact.
+    /// </summary>
+    private const int ShortLivedNames = 1_000;
+
+    /// <summary>
     /// Pads stream entries so that a stream spans several tree nodes. Its 4 KB blocks are never split between nodes.
     /// </summary>
     private static readonly string Padding = new('p', 400);
 
+    private readonly SeededRandom _ttls = random.Fork("field TTLs");
     private int _lastId;
 
     public CollectionWrite NextWrite(string key, bool maySetTtl) => random.Below(20) switch
     {
+        _ when maySetTtl && kind == CollectionKind.Hash && _ttls.Chance(0.4) => ChangeFieldTtls(key),
         0 when maySetTtl => new(["EXPIRE", key, "1000000"], static state => state),
         < 3 => RemoveRange(key),
         < 7 => Remove(key, random.Below(kind == CollectionKind.Stream ? _lastId + 1 : Names)),
@@ -107,6 +115,23 @@ internal sealed class CollectionCommands(CollectionKind kind, SeededRandom rando
         };
     }
 
+    private CollectionWrite ChangeFieldTtls(string key)
+    {
+        Element[] fields = [.. DrawElements().DistinctBy(static element => element.Name)];
+        string[] names = ["FIELDS", Plain(fields.Length), .. fields.Select(static each => Text(each.Name))];
+        string longTtl = Plain(1_000_000 + _ttls.Below(5)), shortTtl = Plain(1 + _ttls.Below(3_000));
+        return _ttls.Below(6) switch
+        {
+            0 => new(["HEXPIRE", key, longTtl, .. names], static state => state),
+            1 => new(["HPERSIST", key, .. names], static state => state),
+            < 4 => new(["HSETEX", key, "EX", longTtl, .. Pairs(0)], state => state.Put(fields)),
+            _ => new(["HSETEX", key, "PX", shortTtl, .. Pairs(ShortLivedNames)], static state => state),
+        };
+
+        IEnumerable<string> Pairs(int firstName) =>
+            names[..2].Concat(fields.SelectMany(each => (string[])[Text(firstName + each.Name), Plain(each.Value)]));
+    }
+
     private static CollectionWrite AddEntry(string key, int id) => new(
         ["XADD", key, "MAXLEN", Plain(StreamEntriesMax), Plain(id), "padding", Padding],
         state => id <= state.LastId
@@ -165,7 +190,7 @@ internal sealed class CollectionCommands(CollectionKind kind, SeededRandom rando
             _ => reply.Items.Select(static sample => new Element(NumberOf(sample.Items[0]), NumberOf(sample.Items[1]))),
         };
         return kind is CollectionKind.Hash or CollectionKind.Set
-            ? elements.OrderBy(static each => each.Name)
+            ? elements.Where(static each => each.Name < ShortLivedNames).OrderBy(static each => each.Name)
             : elements;
     }
 

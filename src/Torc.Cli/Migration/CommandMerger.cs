@@ -7,7 +7,7 @@ namespace Torc.Cli.Migration;
 /// <summary>
 /// Merges commands of one transaction that differ only in their stream IDs or hash fields. Redis replicates one XCLAIM
 /// for each entry that XREADGROUP delivers, and one HDEL for each field that expires, but Torc rewrites the whole
-/// group, or the whole hash with field TTLs, for each command.
+/// group, or a small hash, for each command.
 /// </summary>
 /// <remarks>
 /// Merging a command into an earlier one moves it ahead of the commands in between. That is allowed only if those

@@ -35,6 +35,7 @@ internal sealed class KeyBatcher(
             Skip(unsupported.Database, unsupported.Key, unsupported.Reason);
         if (record is not KeyRecord(long from, SavedValue value) || !IsSelected(from))
             return;
+        value = limits.ForImport(value);
         long database = options.OnlyDatabase?.Into ?? from;
         if (database >= KeyspaceSettings.UserKeyspacesMax)
         {

@@ -1,5 +1,10 @@
+using Torc.Base;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
+using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Node.Replication.Rows;
 using Torc.Protocols.Resp;
 
 namespace Torc.Cli.Restore;
@@ -31,15 +36,33 @@ internal sealed record ValueLimits(int RecordBytes, int ChunkedBytesMax, int Com
     /// <summary>Whether the cluster supports paged collections, which have no size limit.</summary>
     internal bool SupportsPaging { get; init; }
 
+    /// <summary>Whether a hash with field TTLs can be indexed (<see cref="HashHeader"/>).</summary>
+    internal bool IndexesFieldTtls { get; init; }
+
     /// <param name="info">The reply to TORC.RESTORE TARGET.</param>
     internal static ValueLimits Of(RespValue info)
     {
         return new(GetInt("record-bytes"), GetInt("parted-bytes"), GetInt("command-bytes"))
         {
             SupportsPaging = GetInt("pages") > 0,
+            IndexesFieldTtls = GetInt("level") >= ClusterLevel.IndexedFieldTtls,
         };
 
         int GetInt(string name) => (int)(info[name]?.Integer ?? 0);
+    }
+
+    /// <summary>Indexes a large hash with field TTLs, which lifts its size limit. Other values stay the same.</summary>
+    internal SavedValue ForImport(SavedValue value)
+    {
+        if (!IndexesFieldTtls || value.Head.Kind != RowKind.Hash || value.Bytes.Length < LargeCollections.RowBytesMin
+            || !ElementReader.HasUnindexedExpiries(value.Bytes))
+            return value;
+        using var packed = new ByteWriter(value.Bytes.Length);
+        var fields = new ElementTable(RowKind.Hash, value.Bytes, wallMs: 0);
+        fields.Pack(packed, isIndexed: true);
+        fields.Dispose();
+        SavedValue indexed = value with { Bytes = packed.Written.ToArray() };
+        return ExceededSetting(indexed) is null ? indexed : value;
     }
 
     /// <summary>Whether a value is sent with <see cref="PagedUpload"/> instead of <see cref="LoadCommand"/>.</summary>

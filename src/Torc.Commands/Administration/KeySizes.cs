@@ -38,7 +38,7 @@ internal sealed class KeySizes
                 continue;
             int size = row.Kind == RowKind.String
                 ? row.ValueLength
-                : row.Large?.Count ?? new ElementReader(row, wallMs).Count();
+                : row.Large?.Count - HashHeader.Of(row).Deadlines ?? new ElementReader(row, wallMs).Count();
             Add(physicalDb, type, (byte)(size == 0 ? 0 : BitOperations.Log2((uint)size) + 1), keys: 1);
         }
     }

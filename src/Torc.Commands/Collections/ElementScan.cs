@@ -38,7 +38,8 @@ internal static class ElementScan
         {
             using var batch = new ByteWriter();
             ulong cursor = large.Scan(ulong.Parse(context.Arguments[2], NumberStyles.None, CultureInfo.InvariantCulture), options.Count, batch);
-            Answer(context, kind, options, cursor, new ElementReader(kind, batch.Written, 0));
+            long clockMs = HashHeader.Of(context.Row).ClockAt(context.Now.EarliestMs);
+            Answer(context, kind, options, cursor, new ElementReader(kind, batch.Written, clockMs));
             return;
         }
         if (context.TryElements(kind, out ElementReader elements))

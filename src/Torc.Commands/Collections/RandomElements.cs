@@ -81,6 +81,8 @@ internal static class RandomElements
         SeededRandom random = CreateRandom(context.Request, context.Now, elements.IsPaged);
         if (context.Arguments.Count == 2 && elements.Count == 0)
             context.Reply.Null(context.Request.Protocol);
+        else if (context.Arguments.Count == 2 && elements.ExpiredCount > 0)
+            context.Reply.Bulk(elements.Name(elements.SlotOfRank(RandomFields.Choose(context, random, count: -1)[0])));
         else if (context.Arguments.Count == 2)
             context.Reply.Bulk(elements.Name(elements.SlotOfRank(random.Below(elements.Count))));
         else
@@ -94,7 +96,9 @@ internal static class RandomElements
         bool withValues = context.Arguments.Count == 4, isNested = withValues && context.Request.Protocol == RespProtocol.Resp3;
         int count = elements.Count == 0 ? 0 : (int)(asked < 0 ? -asked : Math.Min(asked, elements.Count));
         elements.CheckRoomFor(count);
-        int[]? chosen = asked < 0 ? null : Choose(random, elements.Count, count);
+        bool hasExpired = elements.ExpiredCount > 0;
+        int[]? chosen = hasExpired ? RandomFields.Choose(context, random, asked < 0 ? -count : count)
+            : asked < 0 ? null : Choose(random, elements.Count, count);
         int start = context.Reply.Length;
         context.Reply.ArrayHeader(withValues && !isNested ? count * 2 : count);
         int firstMember = context.Reply.Length;
@@ -111,7 +115,7 @@ internal static class RandomElements
         }
         if (kind == RowKind.Set && asked >= elements.Count && !ReplyReader.IsError(context.Reply.Written[start..]))
             IntegerOrder.Sort(context.Reply, firstMember, count);
-        if (chosen is not null)
+        if (chosen is not null && !hasExpired)
             ArrayPool<int>.Shared.Return(chosen);
     }
 

@@ -155,7 +155,17 @@ internal static class DumpCommands
             context.Delete();
         else if (!isExpired && kind == RowKind.String)
             context.SetString(value, expiryMs);
+        else if (!isExpired && kind == RowKind.Hash && ElementReader.HasExpiries(value))
+            StoreFields(ref context, value, expiryMs);
         else if (!isExpired)
             context.SetValue(kind, expiryMs).Write(value);
+    }
+
+    /// <summary>Repacks a hash with field TTLs, because a large one needs its deadlines.</summary>
+    private static void StoreFields(ref WriteContext context, ReadOnlySpan<byte> value, long expiryMs)
+    {
+        var fields = new ElementTable(RowKind.Hash, value, wallMs: 0);
+        fields.Pack(context.SetValue(RowKind.Hash, expiryMs), context.ShouldIndex(fields));
+        fields.Dispose();
     }
 }

@@ -17,16 +17,17 @@ internal static class ElementDump
             to.WriteInt64(earliestMs);
         DumpWriter.Number(to, (ulong)elements.Count());
         while (elements.MoveNext())
-        {
-            if (earliestMs != 0)
-                DumpWriter.Number(to, elements.ExpiryMs == 0 ? 0 : (ulong)(elements.ExpiryMs - earliestMs + 1));
-            WriteElement(to, kind, elements);
-        }
+            WriteElement(to, kind, elements, earliestMs);
     }
 
-    /// <summary>Writes the current element without its expiry time.</summary>
-    public static void WriteElement(ByteWriter to, RowKind kind, scoped in ElementReader elements)
+    /// <summary>
+    /// Writes the current element. In a hash with field TTLs, its expiry time is relative to the earliest one, which is
+    /// otherwise 0.
+    /// </summary>
+    public static void WriteElement(ByteWriter to, RowKind kind, scoped in ElementReader elements, long earliestMs)
     {
+        if (earliestMs != 0)
+            DumpWriter.Number(to, elements.ExpiryMs == 0 ? 0 : (ulong)(elements.ExpiryMs - earliestMs + 1));
         DumpWriter.Text(to, elements.Name);
         if (kind == RowKind.Hash)
             DumpWriter.Text(to, elements.Value);
@@ -41,11 +42,14 @@ internal static class ElementDump
         to.WriteByte((byte)DumpType.ValkeyHashWithTtls);
         DumpWriter.Number(to, (ulong)fields.Count());
         while (fields.MoveNext())
-        {
-            DumpWriter.Text(to, fields.Name);
-            DumpWriter.Text(to, fields.Value);
-            to.WriteInt64(fields.ExpiryMs == 0 ? -1 : fields.ExpiryMs);
-        }
+            WriteValkeyField(to, fields);
+    }
+
+    public static void WriteValkeyField(ByteWriter to, scoped in ElementReader field)
+    {
+        DumpWriter.Text(to, field.Name);
+        DumpWriter.Text(to, field.Value);
+        to.WriteInt64(field.ExpiryMs == 0 ? -1 : field.ExpiryMs);
     }
 
     /// <summary>Returns the earliest expiry time of any field, or 0 if no field has a TTL.</summary>

@@ -31,7 +31,7 @@ internal sealed class ChangeFormat : IChangeFormat
             return ChangeValues.Truncated;
         var difference = new ElementDifference(kind, bytesMax * DiffSizeFactor);
         if (change.After.Large is LargeEdit edit)
-            difference.Compare(edit);
+            difference.Compare(edit, change.IsExpiry);
         else
             difference.Compare(change.Before.Value, change.BeforeMs, change.After.Value, change.AfterMs);
         return difference.IsTooLarge ? ChangeValues.Truncated : Describe(kind, difference, wanted);

@@ -86,11 +86,11 @@ internal static class FieldExpiryCommands
     }
 
     /// <summary>
-    /// Opens the hash for an update. The format of large hashes cannot store TTLs, so a command that may set a TTL has
-    /// to load all fields.
+    /// Opens the hash for an update. Older nodes cannot store TTLs in a large hash, so while the cluster may have such
+    /// nodes, a command that may set a TTL has to load all fields.
     /// </summary>
     internal static bool TryFields(scoped in WriteContext context, long? expiryTime, out ElementTable fields) =>
-        expiryTime > context.Now.EarliestMs
+        expiryTime > context.Now.EarliestMs && !context.MayIndexFieldTtls
             ? context.TryElements(RowKind.Hash, out fields)
             : context.TryOpenElements(RowKind.Hash, out fields);
 

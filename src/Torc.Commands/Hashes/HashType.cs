@@ -1,6 +1,8 @@
 using Torc.Commands.Dumps;
 using Torc.Commands.Types;
+using Torc.Core.Maps;
 using Torc.Core.Rows;
+using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 using Torc.Scripts.Mapping;
 using Torc.Search.Definitions;
@@ -14,7 +16,7 @@ internal sealed class HashType() : CollectionType(RowKind.Hash, "hash",
 ])
 {
     /// <summary>The RDB version of Redis 7.4, which introduced field expiry.</summary>
-    private const ushort FieldExpiryDumpVersion = 12;
+    public const ushort FieldExpiryDumpVersion = 12;
 
     public override DocumentKind? IndexedAs => DocumentKind.Hash;
 
@@ -32,7 +34,18 @@ internal sealed class HashType() : CollectionType(RowKind.Hash, "hash",
         return FieldExpiryDumpVersion;
     }
 
-    public override bool MayBeChunked(ReadOnlySpan<byte> value) => !ElementReader.HasExpiries(value);
+    public override bool MayBeChunked(ReadOnlySpan<byte> value) => !ElementReader.HasUnindexedExpiries(value);
+
+    public override bool CheckClusterLevel(Request request, ReadOnlySpan<byte> value, ByteWriter reply)
+    {
+        if (!HashHeader.Read(value).IsIndexed
+            || request.Session?.View.Map is not { Level: < ClusterLevel.IndexedFieldTtls } map)
+            return true;
+        reply.LimitError("ERR restoring a large hash with field TTLs requires cluster level "
+            + $"{ClusterLevel.IndexedFieldTtls}, but the cluster is at level {map.Level}; upgrade all nodes or raise "
+            + "cluster-level-max");
+        return false;
+    }
 
     public override void WriteValue(ByteWriter to, scoped in RowView row, long wallMs, RespProtocol protocol)
     {

@@ -31,7 +31,18 @@ public static class PostponedExpiry
 
     public static SavedValue Postpone(SavedValue value) => Convert(value, Postpone);
 
-    public static SavedValue Undo(SavedValue value) => Convert(value, Undo);
+    /// <summary>A paged hash is read into memory if any of its fields may be postponed.</summary>
+    public static SavedValue Undo(SavedValue value)
+    {
+        if (value.PagedContent is not { } content || !value.Head.HasFieldExpiries(value.Bytes))
+            return Convert(value, Undo);
+        if (HashHeader.Read(value.Bytes).LatestMs <= ShiftMs)
+            return value with { Head = value.Head with { ExpiryMs = Undo(value.Head.ExpiryMs) } };
+        using var whole = new ByteWriter(checked((int)value.Length));
+        foreach (ReadOnlyMemory<byte> piece in content.Pieces().Prepend(value.Bytes))
+            whole.Write(piece.Span);
+        return Convert(new SavedValue(value.Key, value.Head, whole.Written.ToArray()), Undo);
+    }
 
     /// <summary>Postpones the expiry time that a command sets, by replacing that argument.</summary>
     /// <param name="name">The command's name in lowercase.</param>

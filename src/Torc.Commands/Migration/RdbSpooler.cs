@@ -25,7 +25,7 @@ internal sealed class RdbSpooler(SourceInput input, RdbScanner scanner, SpoolOpt
 
     /// <summary>
     /// Returns the kind of a collection that can be spooled, or None. Redis uses its other encodings only for short
-    /// values, and a hash with field TTLs cannot be paged to disk.
+    /// values, and a hash with field TTLs is converted in memory.
     /// </summary>
     public static RowKind KindOf(DumpType type) => type switch
     {

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using Torc.Commands.Dumps;
+using Torc.Commands.Hashes;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
 using Torc.Commands.TimeSeries;
@@ -65,24 +66,30 @@ public sealed class RdbWriter : IExportWriter
     public bool TryWriteInPieces(int database, SavedValue start, IEnumerable<ReadOnlyMemory<byte>> rest)
     {
         RowKind kind = start.Head.Kind;
-        if (DataTypes.Find(kind) is not CollectionType type || start.Head.HasFieldExpiries(start.Bytes))
+        HashHeader hash = kind == RowKind.Hash ? HashHeader.Read(start.Bytes) : default;
+        if (DataTypes.Find(kind) is not CollectionType type
+            || (start.Head.HasFieldExpiries(start.Bytes) && !hash.IsIndexed))
             return false;
         if (_truncate is not null)
             Flush();
         _beforePieces = (_flushedBytes, _checksum, _database);
-        ReadOnlySpan<byte> first = start.Bytes;
-        Varint.TryRead(ref first, out ulong header);
         BeginKey(database, start.Head);
-        _pending.WriteByte((byte)type.DumpTypes[0]);
+        _pending.WriteByte((byte)(!hash.IsIndexed ? type.DumpTypes[0]
+            : _isForValkey ? DumpType.ValkeyHashWithTtls : DumpType.HashWithTtls));
         DumpWriter.Text(_pending, start.Key);
-        DumpWriter.Number(_pending, header >> 1); // the element count, without the flag in the lowest bit
+        if (hash.IsIndexed && !_isForValkey)
+            _pending.WriteInt64(hash.EarliestMs);
+        DumpWriter.Number(_pending, (ulong)(LargeRow.CountOf(kind, start.Bytes) - hash.Deadlines));
         List<byte> unwritten = [];
-        foreach (ReadOnlyMemory<byte> piece in rest.Prepend(start.Bytes.AsMemory(^first.Length..)))
+        int headerBytes = ValuePatch.HeaderBytesOf(kind, start.Bytes);
+        foreach (ReadOnlyMemory<byte> piece in rest.Prepend(start.Bytes.AsMemory(headerBytes)))
         {
             unwritten.AddRange(piece.Span);
-            unwritten.RemoveRange(0, WriteElements(kind, CollectionsMarshal.AsSpan(unwritten)));
+            unwritten.RemoveRange(0, WriteElements(kind, hash.EarliestMs, CollectionsMarshal.AsSpan(unwritten)));
         }
         Check.That(unwritten.Count == 0);
+        if (hash.IsIndexed && !_isForValkey)
+            NoteRequirement(start, HashType.FieldExpiryDumpVersion);
         return true;
     }
 
@@ -152,13 +159,20 @@ public sealed class RdbWriter : IExportWriter
 
     /// <summary>
     /// Writes the complete elements at the start of the bytes, and returns the number of bytes consumed.
+    /// <paramref name="earliestMs"/> is 0 unless they belong to a hash with field TTLs.
     /// </summary>
-    private int WriteElements(RowKind kind, ReadOnlySpan<byte> packed)
+    private int WriteElements(RowKind kind, long earliestMs, ReadOnlySpan<byte> packed)
     {
         int used = 0;
         for (int length; (length = PackedElements.FirstLength(kind, packed[used..])) > 0; used += length)
         {
-            ElementDump.WriteElement(_pending, kind, PackedElements.Read(kind, packed.Slice(used, length)));
+            ElementReader element = PackedElements.Read(kind, packed.Slice(used, length));
+            if (element.IsDeadline)
+                continue;
+            if (earliestMs != 0 && _isForValkey)
+                ElementDump.WriteValkeyField(_pending, element);
+            else
+                ElementDump.WriteElement(_pending, kind, element, earliestMs);
             if (_pending.Length >= FlushBytes)
                 Flush();
         }

@@ -3,7 +3,9 @@ using Torc.Commands.Restore.Reading;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
+using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Expiry;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Migration;
@@ -37,7 +39,8 @@ internal static class TransferCommands
             MinClusterLevel = ClusterLevel.Redis8, Flags = CommandFlags.Write | CommandFlags.NoScript | CommandFlags.NoMulti,
             Keys = KeyPositions.One, KeySpecFlags = ["RW update"], Categories = CategoryNames.KeyspaceWriteDangerous, Syntax = "key",
             Complexity = "O(1), or O(N) for a hash with field TTLs",
-            Summary = "Restores the real expiry times of a key that an import kept from expiring. Used by torc import.",
+            Summary = "Restores the real expiry times of a key that an import kept from expiring. For a very large "
+                + "hash, it returns 1 until it has restored those of all fields. Used by torc import.",
         },
         new()
         {
@@ -122,11 +125,18 @@ internal static class TransferCommands
 
     private static void OnRestoreExpiry(ref WriteContext context)
     {
+        bool needsSteps = context.IsLive && HashHeader.Of(context.Row).IsIndexed && context.Row.IsChunked
+            && (context.IsPaged || context.Row.Length > context.ValueBytesMax - ChunkedRows.RecordOverheadBytes);
+        if (needsSteps && TryRestoreSomeFields(ref context))
+        {
+            context.Reply.Integer(1);
+            return;
+        }
         context.Reply.Ok();
         if (!context.IsLive)
             return;
         long expiryMs = PostponedExpiry.Undo(context.Row.ExpiryMs);
-        byte[]? fields = context.Row.HasFieldExpiries
+        byte[]? fields = context.Row.HasFieldExpiries && !needsSteps
             ? PostponedExpiry.Undo(new SavedValue([], ValueHead.Of(context.Row), context.Row.Value.ToArray())).Bytes
             : null;
         if ((expiryMs != 0 && expiryMs <= context.Now.EarliestMs)
@@ -136,5 +146,17 @@ internal static class TransferCommands
             context.SetValue(RowKind.Hash, expiryMs).Write(fields);
         else if (expiryMs != context.Row.ExpiryMs)
             context.SetExpiry(expiryMs);
+    }
+
+    /// <summary>One step for a hash that is too large to rewrite. Returns false if no field is postponed.</summary>
+    private static bool TryRestoreSomeFields(ref WriteContext context)
+    {
+        if (!context.TryOpenElements(RowKind.Hash, out ElementTable fields))
+            return false;
+        fields.LoadExpiring(PostponedExpiry.ShiftMs, 2 * PostponedExpiry.ShiftMs, FieldSteps.FieldsMaxOf(context.Row));
+        for (int slot = 0; slot < fields.SlotCount; slot++)
+            fields.SetExpiry(slot, PostponedExpiry.Undo(fields.ExpiryMs(slot)));
+        context.StoreIf(fields.SlotCount > 0, RowKind.Hash, ref fields);
+        return context.Changed;
     }
 }

@@ -125,7 +125,7 @@ internal sealed class AuditJob : ShardJob
                 RowKind.List => null,
                 RowKind.Stream => new StreamAudit(row),
                 RowKind.Series => new SeriesAudit(row.Count),
-                _ => new OrderAudit(row.Kind, Roots),
+                _ => new OrderAudit(row.Kind, row.Header, Roots),
             };
             var audit = new TreeAudit(row, content, Shard.RecordBytesMax);
             while (_state == AuditState.Running && audit.Next(NodesPerStep, BytesPerStep) is [_, ..] nodes)

@@ -10,8 +10,8 @@ namespace Torc.Commands.Restore;
 /// <summary>Computes the <see cref="ContentRoot"/> of one key after another. Values may come in pieces.</summary>
 /// <remarks>
 /// A cluster that can page collections to disk may reorder a hash or a set at any time. In such a cluster, the value is
-/// hashed as the sum of its elements' hashes, unless it has field TTLs. A cluster that may still contain older nodes
-/// hashes the value's bytes, as those nodes do.
+/// hashed as the sum of its elements' hashes, unless it has field TTLs without an index. A cluster that may still
+/// contain older nodes hashes the value's bytes, as those nodes do.
 /// </remarks>
 internal sealed class ContentHasher
 {
@@ -52,9 +52,10 @@ internal sealed class ContentHasher
     public void Append(ReadOnlySpan<byte> piece)
     {
         if (_phase == Phase.Header)
-            _phase = !ElementReader.HasExpiries(piece) && Varint.TryRead(ref piece, out _)
-                ? Phase.Elements
-                : Phase.Bytes;
+        {
+            _phase = piece.IsEmpty || ElementReader.HasUnindexedExpiries(piece) ? Phase.Bytes : Phase.Elements;
+            piece = _phase == Phase.Bytes ? piece : piece[ValuePatch.HeaderBytesOf(_kind, piece)..];
+        }
         if (_phase == Phase.Bytes)
         {
             _hash.Append(piece);

@@ -142,7 +142,7 @@ internal sealed class RootsJob : ShardJob
         {
             Add(key, row);
         }
-        else if (found == FindOutcome.Found && row.IsLive(WallMs))
+        else if (found == FindOutcome.Found && row.IsLive(WallMs) && Expirations.EarliestMs(row) > WallMs)
         {
             _hasher.Begin(key, ValueHead.Of(row), Shard.View.Map!.Level);
             if (row.Large is LargeRow { IsPaged: true } paged)

@@ -1,4 +1,3 @@
-using Torc.Commands.Dumps;
 using Torc.Commands.Types;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
@@ -69,8 +68,8 @@ public readonly record struct ValueHead(RowKind Kind, long ExpiryMs, ItemAttribu
     /// </summary>
     public long EarliestExpiryMs(ReadOnlySpan<byte> value)
     {
-        long fieldExpiryMs = HasFieldExpiries(value) ? ElementDump.EarliestExpiry(new ElementReader(Kind, value, 0)) : 0;
-        return Math.Min(ExpiryMs == 0 ? long.MaxValue : ExpiryMs, fieldExpiryMs == 0 ? long.MaxValue : fieldExpiryMs);
+        long fieldExpiryMs = HasFieldExpiries(value) ? Expirations.EarliestFieldMs(value) : long.MaxValue;
+        return Math.Min(ExpiryMs == 0 ? long.MaxValue : ExpiryMs, fieldExpiryMs);
     }
 
     /// <summary>Returns whether the value can be stored in chunks.</summary>

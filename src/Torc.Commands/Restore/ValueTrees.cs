@@ -15,7 +15,7 @@ namespace Torc.Commands.Restore;
 public sealed record ValueTrees(IEnumerable<byte[]> Nodes, Func<byte[]> Manifest)
 {
     public static bool Supports(RowKind kind, ReadOnlySpan<byte> value) =>
-        PagedValue.Supports(kind) && !(kind == RowKind.Hash && ElementReader.HasExpiries(value));
+        PagedValue.Supports(kind) && !(kind == RowKind.Hash && ElementReader.HasUnindexedExpiries(value));
 
     /// <summary>Converts a valid value that is in one piece.</summary>
     public static ValueTrees Of(RowKind kind, byte[] value)

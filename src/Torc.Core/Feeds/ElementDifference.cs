@@ -64,7 +64,9 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
     /// <summary>
     /// Reads only the parts of a large row that an edit touches. It throws if a page must first be read from disk.
     /// </summary>
-    public void Compare(LargeEdit edit)
+    /// <param name="edit">The edit.</param>
+    /// <param name="isExpiry">Collects only the expired fields that it removes, instead of all other changes.</param>
+    public void Compare(LargeEdit edit, bool isExpiry = false)
     {
         if (kind == RowKind.Stream)
         {
@@ -82,9 +84,10 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
             Copy(content, offset, offset + length, removed);
             int index = kind == RowKind.List ? IndexAt(content, offset, length) : 0;
             bool reachesEnd = offset + length == content.Length;
-            AddAll(Added, added, index + Added.Count - Removed.Count, reachesEnd);
+            AddAll(Added, isExpiry ? default : added, index + Added.Count - Removed.Count, reachesEnd);
             AddAll(Removed, removed.Written, index, reachesEnd);
         }
+        Removed.RemoveAll(field => (field.ExpiryMs != 0 && field.ExpiryMs <= edit.Expired.UpToMs) != isExpiry);
     }
 
     private static bool AreSame(in ElementReader old, in ElementReader updated) =>
@@ -135,7 +138,8 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
             var element = new ElementReader(kind, packed);
             element.MoveNext();
             packed = packed[element.NextOffset..];
-            Add(to, element, index++, reachesEnd && packed.IsEmpty);
+            if (!element.IsDeadline)
+                Add(to, element, index++, reachesEnd && packed.IsEmpty);
         }
     }
 

@@ -270,6 +270,9 @@ public static class ClusterLevel
     /// <summary>From this level on every replica removes its own expired keys, so most need no message.</summary>
     public const byte LocalExpiry = 10;
 
+    /// <summary>From this level on a hash with field TTLs can be indexed by them, and so be a large row.</summary>
+    public const byte IndexedFieldTtls = 10;
+
     /// <summary>From this level on a cache invalidation identifies its change and the client that made it.</summary>
     public const byte ChangeAuthors = 10;
 

@@ -52,6 +52,8 @@ internal sealed class ElementBuffers
 
     public ByteWriter Packed { get; } = new();
 
+    public DeadlineList Deadlines { get; } = new();
+
     public void Reserve(int count)
     {
         if (count <= Elements.Length)
@@ -78,6 +80,8 @@ internal sealed class ElementBuffers
         Packed.ClearAndTrim(KeptBytesMax);
         Removed.Clear();
         Splices.Clear();
+        if (!Deadlines.IsEmpty)
+            Deadlines.Clear();
         if (Elements.Length > KeptElementsMax)
             (Elements, _index) = (new Element[64], []);
     }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Torc.Core.Rows.Large;
 using Torc.Core.Rows.Trees;
 
@@ -13,7 +14,8 @@ namespace Torc.Core.Rows;
 ///  hash          varint length | field | varint length | value | with TTLs: varint expiry in Unix ms, 0 for none
 ///  sorted set    score f64 | varint length | member             ordered by score, then bytewise by member
 /// </code>
-/// Sets and hashes are in insertion order, unless the header has the flag of <see cref="NameOrder"/>.
+/// Sets and hashes are in insertion order, unless the header has the flag of <see cref="NameOrder"/>. A large hash with
+/// field TTLs has the layout of <see cref="HashHeader"/> instead, of which a reader visits only the fields.
 /// </summary>
 /// <remarks>
 /// A write repacks the entire collection (<see cref="ElementTable"/>), which is efficient for up to a few hundred
@@ -30,7 +32,8 @@ public ref struct ElementReader
     private Page? _page;
     private ReadOnlySpan<byte> _packed;
     private readonly RowKind _kind;
-    private readonly bool _hasExpiries;
+    private readonly bool _mayHaveExpired;
+    private readonly bool _hasUnindexedExpiries;
     private readonly long _wallMs;
     private int _left; // if NotComputed, it is derived on demand from _page and _index
     private int _index; // the index within _page of an element that was found by name
@@ -48,11 +51,20 @@ public ref struct ElementReader
             return;
         ulong header = ReadNumber() & ~NameOrder.HeaderFlag;
         DeclaredCount = (int)(header >> 1);
-        _hasExpiries = (header & 1) != 0;
         _left = (int)Math.Min(header >> 1, (ulong)packed.Length);
+        _mayHaveExpired = _hasUnindexedExpiries = (header & 1) != 0;
+        if ((header & HashHeader.IndexFlag) == 0)
+            return;
+        if (kind != RowKind.Hash || !HashHeader.TryRead(ref packed, out HashHeader indexed))
+            throw Malformed();
+        _next = _packed.Length - packed.Length;
+        _left = indexed.Fields;
+        _wallMs = indexed.ClockAt(wallMs);
+        _mayHaveExpired = indexed.HasExpiredFields(wallMs);
+        _hasUnindexedExpiries = false;
     }
 
-    /// <summary>Reads a single packed element that has no header and no expiry time.</summary>
+    /// <summary>Reads a single <see cref="PackedElement"/>.</summary>
     internal ElementReader(RowKind kind, ReadOnlySpan<byte> element)
     {
         _packed = element;
@@ -70,19 +82,21 @@ public ref struct ElementReader
             return;
         }
         _kind = row.Kind;
+        var header = HashHeader.Of(row);
+        _wallMs = header.ClockAt(wallMs);
+        _mayHaveExpired = header.HasExpiredFields(wallMs);
+        _left = DeclaredCount = large.Elements.Count - header.Deadlines;
         if (large.Elements is TreeElements paged)
         {
             _paged = paged;
-            _left = paged.Count;
             return;
         }
         _large = (LargeElements)large.Elements;
         _page = _large.First;
         _packed = _page is null ? default : _page.Packed;
-        _left = _large.Count;
     }
 
-    /// <summary>The element count that the header declares.</summary>
+    /// <summary>The element count that the header declares, without the deadlines of a hash.</summary>
     internal int DeclaredCount { get; }
 
     /// <summary>The elements are those of a large row.</summary>
@@ -91,7 +105,8 @@ public ref struct ElementReader
     public readonly bool IsPaged => _paged is not null;
 
     /// <summary>The number of elements not yet visited, including expired ones.</summary>
-    public readonly int Remaining => _left != NotComputed ? _left : _large!.Count - 1 - _index - PageTree.PositionOf(_page!).Rank;
+    public readonly int Remaining =>
+        _left != NotComputed ? _left : DeclaredCount - 1 - _index - PageTree.PositionOf(_page!).Rank;
 
     /// <summary>The offset of the current element in the packed bytes.</summary>
     public int Start { readonly get; private set; }
@@ -111,23 +126,37 @@ public ref struct ElementReader
     /// <summary>The expiry time of the current hash field in Unix milliseconds, or 0 if it has none.</summary>
     public long ExpiryMs { readonly get; private set; }
 
+    /// <summary>Whether the single element that <see cref="PackedElements.Read"/> was given is a deadline.</summary>
+    public bool IsDeadline { readonly get; private set; }
+
+    private readonly bool IsLive => ExpiryMs == 0 || _wallMs == 0 || ExpiryMs > _wallMs;
+
     internal readonly (int NameStart, int NameLength, int ValueStart, int ValueLength) Ranges => (_nameStart, _nameLength, _valueStart, _valueLength);
 
     /// <summary>Whether the packed fields include expiry times, which may already have passed.</summary>
     public static bool HasExpiries(ReadOnlySpan<byte> packed) => !packed.IsEmpty && (packed[0] & 1) != 0;
 
+    /// <summary>Whether a hash has field TTLs but is not indexed, so that it can only be stored in one piece.</summary>
+    public static bool HasUnindexedExpiries(ReadOnlySpan<byte> packed) =>
+        HasExpiries(packed) && !HashHeader.Read(packed).IsIndexed;
+
     /// <summary>Whether elements of this kind have unique names. Other elements are addressed only by rank.</summary>
     internal static bool HasUniqueNames(RowKind kind) =>
         kind is not (RowKind.List or RowKind.Suggestions or RowKind.Series or RowKind.Bloom);
 
-    /// <summary>Whether a packed hash has any unexpired field.</summary>
-    public static bool HasLiveField(ReadOnlySpan<byte> packed, long wallMs) => new ElementReader(RowKind.Hash, packed, wallMs).MoveNext();
+    /// <summary>Whether a packed hash has any unexpired field. The header of an indexed hash is enough.</summary>
+    public static bool HasLiveField(ReadOnlySpan<byte> packed, long wallMs) =>
+        HashHeader.Read(packed) is { IsIndexed: true } header
+            ? !header.IsFullyExpired(wallMs)
+            : new ElementReader(RowKind.Hash, packed, wallMs).MoveNext();
 
     /// <summary>Counts the remaining unexpired elements.</summary>
     public readonly int Count()
     {
-        if (!_hasExpiries)
+        if (!_mayHaveExpired)
             return Remaining;
+        if (((ElementContent?)_large ?? _paged) is { } content && Remaining == DeclaredCount)
+            return DeclaredCount - (content.RankAfterDeadline(_wallMs) - DeclaredCount);
         ElementReader rest = this;
         int count = 0;
         while (rest.MoveNext())
@@ -177,9 +206,9 @@ public ref struct ElementReader
         }
         if (_large is not null && count > 0)
         {
-            int rank = _large.Count - Remaining + Math.Min(count, Remaining);
+            int rank = DeclaredCount - Remaining + Math.Min(count, Remaining);
             bool hasAll = count <= Remaining;
-            GoTo(rank < _large.Count ? _large.At(rank) : default, rank);
+            GoTo(rank < DeclaredCount ? _large.At(rank) : default, rank);
             return hasAll;
         }
         while (count > 0 && MoveNext())
@@ -193,18 +222,8 @@ public ref struct ElementReader
             _left = Remaining;
         while (_left > 0)
         {
-            _left--;
-            if (_next == _packed.Length && (_page is not null || _paged is not null))
-                NextPage();
-            Start = _next;
-            if (_kind == RowKind.SortedSet)
-                Score = ReadScore();
-            (_nameStart, _nameLength) = ReadBytes();
-            if (_kind == RowKind.Hash)
-                (_valueStart, _valueLength) = ReadBytes();
-            if (_hasExpiries)
-                ExpiryMs = (long)ReadNumber();
-            if (ExpiryMs == 0 || _wallMs == 0 || ExpiryMs > _wallMs)
+            ReadNext();
+            if (IsLive)
                 return true;
         }
         return false;
@@ -230,10 +249,42 @@ public ref struct ElementReader
 
     private bool MoveToPaged(ReadOnlySpan<byte> name)
     {
-        bool exists = _paged!.TryFind(name, out FoundElement found) && found.Rank >= _paged.Count - _left;
-        LeaveLeaf(exists ? _paged.Count - found.Rank : 0);
-        _packed = exists ? found.Packed : default;
-        return MoveNext();
+        bool exists = _paged!.TryFind(name, out FoundElement found) && found.Rank >= DeclaredCount - _left;
+        LeaveLeaf(exists ? DeclaredCount - found.Rank : 0);
+        if (!exists)
+            return false;
+        _packed = found.Packed;
+        ReadNext();
+        return IsLive;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void ReadNext()
+    {
+        _left--;
+        if (_next == _packed.Length && (_page is not null || _paged is not null))
+            NextPage();
+        Start = _next;
+        if (_kind == RowKind.SortedSet)
+            Score = ReadScore();
+        (_nameStart, _nameLength) = ReadBytes();
+        if (_kind == RowKind.Hash)
+        {
+            ExpiryMs = !_hasUnindexedExpiries && PackedElement.IsMarkAt(_packed, _next) ? ReadMarkedExpiry() : 0;
+            (_valueStart, _valueLength) = IsDeadline ? default : ReadBytes();
+        }
+        if (_hasUnindexedExpiries)
+            ExpiryMs = (long)ReadNumber();
+    }
+
+    private long ReadMarkedExpiry()
+    {
+        if (_packed.Length - _next < PackedElement.MarkedExpiryBytes)
+            throw Malformed();
+        IsDeadline = _packed[_next] == PackedElement.DeadlineMark;
+        _next += PackedElement.MarkedExpiryBytes;
+        long expiryMs = BinaryPrimitives.ReadInt64LittleEndian(_packed[(_next - sizeof(long))..]);
+        return expiryMs > 0 ? expiryMs : throw Malformed();
     }
 
     private void LeaveLeaf(int left)
@@ -246,13 +297,13 @@ public ref struct ElementReader
     private bool MoveToLarge(ReadOnlySpan<byte> name)
     {
         bool exists = _large!.TryLocate(name, out ElementLocation location)
-            && (_left == _large.Count || location.Rank >= _large.Count - Remaining);
-        GoTo(exists ? location : default, exists ? _large.Count - 1 : _large.Count);
+            && (_left == DeclaredCount || location.Rank >= DeclaredCount - Remaining);
+        GoTo(exists ? location : default, exists ? DeclaredCount - 1 : DeclaredCount);
         if (!exists)
             return false;
-        MoveNext();
+        ReadNext();
         (_left, _index) = (NotComputed, location.Index);
-        return true;
+        return IsLive;
     }
 
     private void NextPage()
@@ -260,7 +311,7 @@ public ref struct ElementReader
         _next = 0;
         if (_paged is not null)
         {
-            _packed = _paged.FromRank(_paged.Count - 1 - _left);
+            _packed = _paged.FromRank(DeclaredCount - 1 - _left);
             return;
         }
         _page = PageTree.Next(_page!);
@@ -272,7 +323,7 @@ public ref struct ElementReader
         _page = location.Page;
         _packed = _page is null ? default : _page.Packed;
         _next = location.Element.Start;
-        _left = _large!.Count - rank;
+        _left = DeclaredCount - rank;
     }
 
     private double ReadScore()

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Numerics;
 using System.Runtime.CompilerServices;
 using Torc.Core.Rows.Large;
 
@@ -13,7 +14,8 @@ namespace Torc.Core.Rows;
 /// Elements are addressed by their slot in the table. Slots are stable until the next <see cref="Insert"/>, because a
 /// removed element keeps its slot and is only marked as not live.
 /// For a <see cref="LargeRow"/>, the table holds only the added elements and those that <see cref="Find"/> and
-/// <see cref="SlotOfRank"/> have loaded, and the result is an edit of the row instead of a new value.
+/// <see cref="SlotOfRank"/> have loaded, and the result is an edit of the row instead of a new value. That edit also
+/// removes the expired fields that have been looked up, and keeps the deadlines of a hash up to date.
 /// </remarks>
 public ref struct ElementTable
 {
@@ -21,10 +23,16 @@ public ref struct ElementTable
     private const int SearchesBeforeIndex = 4;
     private const int None = -1, Many = -2;
 
+    /// <summary>Bounds the fields that are loaded by their deadlines, so that a feed entry can list them.</summary>
+    private const int ExpiringBytes = 32 << 10;
+
     private readonly ReadOnlySpan<byte> _old;
     private readonly RowKind _kind;
     private readonly ElementBuffers _buffers;
-    private readonly bool _hadExpiries;
+    private readonly bool _hadUnindexedExpiries;
+    private readonly HashHeader _header;
+    private readonly long _clockMs; // the fields of a large hash count as expired up to this time
+    private int _removedExpired;
     private int _moved; // the only slot of a sorted set that may be out of order, or None or Many
     private int _searches;
     private int[]? _index; // a hash table by name; each entry is slot + 1, or 0 if empty
@@ -37,7 +45,8 @@ public ref struct ElementTable
     {
         _old = packed;
         _kind = kind;
-        _hadExpiries = kind == RowKind.Hash && ElementReader.HasExpiries(packed);
+        _header = kind == RowKind.Hash ? HashHeader.Read(packed) : default;
+        _hadUnindexedExpiries = kind == RowKind.Hash && ElementReader.HasUnindexedExpiries(packed);
         _moved = None;
         _buffers = FreeList<ElementBuffers>.Rent();
         var elements = new ElementReader(kind, packed, wallMs);
@@ -62,13 +71,19 @@ public ref struct ElementTable
     }
 
     /// <summary>Opens a large row, whose elements are loaded into the table on demand.</summary>
-    public ElementTable(LargeRow large)
+    /// <param name="large">The row.</param>
+    /// <param name="wallMs">The current time. Expired fields count as missing.</param>
+    public ElementTable(LargeRow large, long wallMs)
     {
         _large = large;
         _kind = large.Elements.Kind;
+        _header = _kind == RowKind.Hash ? HashHeader.Read(large.Header) : default;
+        _clockMs = _header.ClockAt(wallMs);
+        if (_header.HasExpiredFields(wallMs))
+            ExpiredCount = large.Elements.RankAfterDeadline(_clockMs) - _header.Fields;
         _moved = None;
         _buffers = FreeList<ElementBuffers>.Rent();
-        Count = large.Count;
+        Count = large.Count - _header.Deadlines - ExpiredCount;
     }
 
     /// <summary>Whether the table edits a large row, and therefore holds only some of the elements.</summary>
@@ -82,6 +97,9 @@ public ref struct ElementTable
 
     /// <summary>The number of live elements in the collection.</summary>
     public int Count { readonly get; private set; }
+
+    /// <summary>The number of expired fields that a large hash still stores. They have ranks, like live ones.</summary>
+    public int ExpiredCount { readonly get; private set; }
 
     public readonly bool IsLive(int slot) => _buffers.Elements[slot].NameLength >= 0;
 
@@ -99,7 +117,41 @@ public ref struct ElementTable
         if (_index is null && SlotCount >= IndexedSlotsMin && ++_searches > SearchesBeforeIndex)
             MakeIndex();
         int found = _index is not null ? FindIndexed(name) : FindByScan(name);
-        return found < 0 && _large is not null && _large.Elements.TryFind(name, out FoundElement large) ? Load(large) : found;
+        if (found >= 0 || _large is null || !_large.Elements.TryFind(name, out FoundElement large))
+            return found;
+        int slot = Load(large);
+        if (slot < 0 || ExpiryMs(slot) == 0)
+            return slot;
+        _buffers.Deadlines.Remove(name, ExpiryMs(slot)); // PackEdit adds it again if the field keeps its TTL
+        if (ExpiryMs(slot) > _clockMs)
+            return slot;
+        Remove(slot);
+        Count++; // it was not counted
+        ExpiredCount--;
+        _removedExpired++;
+        return -1;
+    }
+
+    /// <summary>Removes a large hash's oldest expired fields, as far as <see cref="LoadExpiring"/> gets.</summary>
+    public void RemoveExpired(int countMax)
+    {
+        if (ExpiredCount > 0)
+            LoadExpiring(afterMs: 0, _clockMs, countMax);
+    }
+
+    /// <summary>
+    /// Calls <see cref="Find"/> for the first fields of a large hash whose expiry times are in a range. It stops early
+    /// if they are long, or would change too many pages on disk.
+    /// </summary>
+    public void LoadExpiring(long afterMs, long upToMs, int countMax)
+    {
+        ElementContent content = _large!.Elements;
+        int rank = afterMs < _header.EarliestMs ? _header.Fields : content.RankAfterDeadline(afterMs);
+        int end = content.RankAfterDeadline(upToMs);
+        long bytesMax = (2L * _buffers.Added.Length) + ExpiringBytes;
+        int left = Math.Min(countMax, _large.Paged?.OptionalChangesMax ?? int.MaxValue);
+        for (; rank < end && left > 0 && _buffers.Added.Length < bytesMax; left--)
+            Find(content.DeadlineAt(rank++).Name);
     }
 
     /// <summary>
@@ -185,23 +237,51 @@ public ref struct ElementTable
         MarkMoved(slot);
     }
 
-    /// <summary>Packs the live elements.</summary>
-    public void Pack(ByteWriter to)
+    /// <summary>The approximate size of a hash if it is packed with deadlines, or 0 if no field has a TTL.</summary>
+    public readonly long IndexedBytes()
+    {
+        long fieldBytes = 0, deadlineBytes = 0;
+        foreach (ref readonly Element field in _buffers.Elements.AsSpan(0, _kind == RowKind.Hash ? SlotCount : 0))
+        {
+            if (field.NameLength < 0)
+                continue;
+            int nameBytes = field.NameLength + LengthBytes(field.NameLength);
+            fieldBytes += nameBytes + field.ValueLength + LengthBytes(field.ValueLength);
+            deadlineBytes += field.ExpiryMs == 0 ? 0 : nameBytes + (2 * PackedElement.MarkedExpiryBytes);
+        }
+        return deadlineBytes == 0 ? 0 : fieldBytes + deadlineBytes;
+
+        static int LengthBytes(int length) => 1 + (BitOperations.Log2((uint)length) / 7);
+    }
+
+    /// <summary>Packs the live elements. A hash stays indexed (<see cref="HashHeader"/>) if it was.</summary>
+    public void Pack(ByteWriter to) => Pack(to, _header.IsIndexed);
+
+    /// <summary>Packs the live elements, and chooses the layout of any field TTLs.</summary>
+    public void Pack(ByteWriter to, bool isIndexed)
     {
         Check.That(_large is null);
         if (_kind == RowKind.SortedSet && _moved != None)
             Sort();
         bool hasExpiries = false;
-        for (int slot = 0; _kind == RowKind.Hash && slot < SlotCount && !hasExpiries; slot++)
+        for (int slot = 0; _kind == RowKind.Hash && !isIndexed && slot < SlotCount && !hasExpiries; slot++)
             hasExpiries = IsLive(slot) && _buffers.Elements[slot].ExpiryMs != 0;
-        ElementWriter.WriteHeader(to, Count, hasExpiries);
+        if (isIndexed)
+        {
+            CollectDeadlines();
+            to.Write(_buffers.Deadlines.Sort(Count).Encode(isOrderedByName: false));
+        }
+        else
+        {
+            ElementWriter.WriteHeader(to, Count, hasExpiries);
+        }
         int from = 0, end = 0; // the current run of unchanged bytes
         for (int slot = 0; slot < SlotCount; slot++)
         {
             ref readonly Element element = ref _buffers.Elements[slot];
             if (element.NameLength < 0)
                 continue;
-            bool isKept = element.End > 0 && hasExpiries == _hadExpiries;
+            bool isKept = element.End > 0 && hasExpiries == _hadUnindexedExpiries;
             if (isKept && element.Start == end)
             {
                 end = element.End;
@@ -213,6 +293,8 @@ public ref struct ElementTable
                 Write(to, element, hasExpiries);
         }
         to.Write(_old[from..end]);
+        if (isIndexed)
+            _buffers.Deadlines.WriteTo(to);
     }
 
     /// <summary>Returns the changes as an edit of the large row.</summary>
@@ -241,13 +323,19 @@ public ref struct ElementTable
             }
             else if (isNew)
             {
-                splices.Add(new Splice(_large.Elements.Length - element.OldLocation, 0, start, length));
+                long end = _large.Elements.OffsetOf(_large.Count - _header.Deadlines);
+                splices.Add(new Splice(end - element.OldLocation, 0, start, length));
             }
             if (!isNew)
                 splices.Add(new Splice(_large.Elements.OffsetOfLocation(element.OldLocation), element.OldLength, start, length));
         }
         Splice.AddToEdit(edit, _large.Elements, splices, packed.Written);
-        edit.End(version, expiryMs, Count);
+        if (_kind == RowKind.Hash)
+            CollectDeadlines();
+        if (_header.IsIndexed || !_buffers.Deadlines.IsEmpty)
+            EndWithDeadlines(edit, version, expiryMs);
+        else
+            edit.End(version, expiryMs, Count);
         return edit;
     }
 
@@ -260,6 +348,24 @@ public ref struct ElementTable
     {
         _buffers.Clear();
         FreeList<ElementBuffers>.Return(_buffers);
+    }
+
+    private readonly void CollectDeadlines()
+    {
+        for (int slot = 0; slot < SlotCount; slot++)
+        {
+            if (IsLive(slot) && ExpiryMs(slot) != 0)
+                _buffers.Deadlines.Add(Name(slot), ExpiryMs(slot));
+        }
+    }
+
+    private readonly void EndWithDeadlines(LargeEdit edit, Version version, long expiryMs)
+    {
+        HashHeader header = _buffers.Deadlines.AddToEdit(edit, _header, fields: Count + ExpiredCount);
+        if (ExpiredCount > 0)
+            header = header with { ExpiredUpToMs = _clockMs };
+        edit.End(version, expiryMs, header.Encode(_large!.IsOrderedByName));
+        edit.Expired = (_removedExpired, _clockMs);
     }
 
     private readonly int FindByScan(scoped ReadOnlySpan<byte> name)
@@ -292,6 +398,7 @@ public ref struct ElementTable
             ValueStart = StoreBytes(reader.Value),
             ValueLength = reader.Value.Length,
             Score = reader.Score,
+            ExpiryMs = reader.ExpiryMs,
         };
         if (_buffers.Removed.Count > 0 && _buffers.Removed.Contains(element.OldLocation))
             return -1;
@@ -309,6 +416,8 @@ public ref struct ElementTable
             ElementWriter.WriteScoredMember(to, element.Score, name);
         else
             ElementWriter.WriteBytes(to, name);
+        if (element.ExpiryMs != 0 && !hasExpiries)
+            ElementWriter.WriteMarkedExpiry(to, PackedElement.FieldMark, element.ExpiryMs);
         if (_kind == RowKind.Hash)
             ElementWriter.WriteBytes(to, Bytes(element.ValueStart, element.ValueLength));
         if (hasExpiries)

@@ -24,4 +24,11 @@ public static class ElementWriter
     }
 
     internal static void WriteExpiry(ByteWriter to, long expiryMs) => Varint.Write(to, (ulong)expiryMs);
+
+    /// <summary>Writes the time of a field or a deadline in an indexed hash (<see cref="HashHeader"/>).</summary>
+    internal static void WriteMarkedExpiry(ByteWriter to, byte mark, long expiryMs)
+    {
+        to.Write([mark, 0]);
+        to.WriteInt64(expiryMs);
+    }
 }

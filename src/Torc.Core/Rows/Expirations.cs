@@ -1,3 +1,5 @@
+using Torc.Core.Rows.Large;
+
 namespace Torc.Core.Rows;
 
 /// <summary>The parts of a row that have expired.</summary>
@@ -17,10 +19,19 @@ public static class Expirations
 
     public static bool HasExpiredData(in RowView row, long wallMs) => row.IsExpired(wallMs) || HasExpiredFields(row, wallMs);
 
+    /// <summary>
+    /// Reads only the header of a large hash, so it reports one field if some but not all of them have expired.
+    /// </summary>
     public static ExpiredParts Find(scoped in RowView row, long wallMs)
     {
         if (row.IsExpired(wallMs) || !row.HasFieldExpiries)
             return new ExpiredParts(Fields: 0, row.IsExpired(wallMs));
+        if (row.Large is not null && HashHeader.Of(row) is var header)
+        {
+            return header.IsFullyExpired(wallMs)
+                ? new ExpiredParts(header.Fields, IsWholeKey: true)
+                : new ExpiredParts(header.HasExpiredFields(wallMs) ? 1 : 0, IsWholeKey: false);
+        }
         var fields = new ElementReader(row.Kind, row.Value, wallMs);
         int live = fields.Count();
         return new ExpiredParts(fields.Remaining - live, IsWholeKey: live == 0);
@@ -30,11 +41,31 @@ public static class Expirations
     public static long EarliestMs(scoped in RowView row)
     {
         long earliest = row.HasExpiry ? row.ExpiryMs : long.MaxValue;
+        return row.HasFieldExpiries ? Math.Min(earliest, EarliestFieldMs(row.WithoutElements.Value)) : earliest;
+    }
+
+    /// <summary>
+    /// The earliest expiry time of any field, or <see cref="long.MaxValue"/>. The header of an indexed hash is enough.
+    /// </summary>
+    public static long EarliestFieldMs(ReadOnlySpan<byte> hash) => HashHeader.Read(hash) is { IsIndexed: true } header
+        ? header.EarliestMs
+        : EarliestOf(new ElementReader(RowKind.Hash, hash, wallMs: 0));
+
+    /// <summary>
+    /// The next time at which a field of a loaded row expires, or <see cref="long.MaxValue"/>. It may throw a page
+    /// fault.
+    /// </summary>
+    public static long NextFieldMs(scoped in RowView row, long wallMs)
+    {
         if (!row.HasFieldExpiries)
-            return earliest;
-        for (var fields = new ElementReader(row.Kind, row.Value, wallMs: 0); fields.MoveNext();)
-            earliest = fields.ExpiryMs == 0 ? earliest : Math.Min(earliest, fields.ExpiryMs);
-        return earliest;
+            return long.MaxValue;
+        if (row.Large is not LargeRow large)
+            return EarliestOf(new ElementReader(row, wallMs));
+        var header = HashHeader.Of(row);
+        if (!header.HasExpiredFields(wallMs))
+            return header.EarliestMs;
+        int rank = large.Elements.RankAfterDeadline(header.ClockAt(wallMs));
+        return rank == header.Elements ? long.MaxValue : large.Elements.DeadlineAt(rank).ExpiryMs;
     }
 
     /// <summary>Returns the value without its expired fields.</summary>
@@ -50,16 +81,35 @@ public static class Expirations
     }
 
     /// <summary>
-    /// Rewrites the row without its expired fields, or writes a tombstone if the entire key has expired.
+    /// Makes the expiry of a row's data final, by writing the row without its expired fields, or a tombstone if the
+    /// entire key has expired. A large hash may have too many for one write, so an edit of its header is returned
+    /// instead, and <see cref="HashHeader.ExpiredUpToMs"/> hides them until they are removed.
     /// </summary>
-    public static void WriteUnexpired(ByteWriter to, Version version, in RowView row, long wallMs)
+    public static LargeEdit? WriteUnexpired(ByteWriter to, Version version, in RowView row, long wallMs)
     {
         if (row.IsFullyExpired(wallMs))
             RowWriter.Tombstone(to, version);
+        else if (row.Large is LargeRow large)
+            return large.WithHeader(version, row.ExpiryMs, HashHeader.WithFinalExpiry(large.Header, wallMs));
         else
             RowWriter.Value(to, version, row.Kind, UnexpiredValue(row, wallMs), row.ExpiryMs);
+        return null;
     }
 
-    private static bool HasExpiredFields(scoped in RowView row, long wallMs) =>
-        row.HasFieldExpiries && new ElementReader(row.Kind, row.Value, wallMs) is var fields && fields.Count() < fields.Remaining;
+    private static long EarliestOf(ElementReader fields)
+    {
+        long earliest = long.MaxValue;
+        while (fields.MoveNext())
+            earliest = fields.ExpiryMs == 0 ? earliest : Math.Min(earliest, fields.ExpiryMs);
+        return earliest;
+    }
+
+    private static bool HasExpiredFields(scoped in RowView row, long wallMs)
+    {
+        if (!row.HasFieldExpiries)
+            return false;
+        return HashHeader.Of(row) is { IsIndexed: true } header
+            ? header.HasExpiredFields(wallMs)
+            : EarliestFieldMs(row.Value) <= wallMs;
+    }
 }

@@ -26,8 +26,11 @@ public static class PackedCheck
     private static bool AreValidElements(RowKind kind, ReadOnlyMemory<byte> packed)
     {
         var header = new ByteReader(packed.Span);
-        bool isByName = NameOrder.IsOrderedByName(kind, packed.Span) && !ElementReader.HasExpiries(packed.Span);
-        ulong declaredCount = (Varint.Read(ref header) - (isByName ? NameOrder.HeaderFlag : 0)) >> 1;
+        HashHeader hash = kind == RowKind.Hash ? HashHeader.Read(packed.Span) : default;
+        bool isUnindexed = !hash.IsIndexed && ElementReader.HasExpiries(packed.Span);
+        bool isByName = NameOrder.IsOrderedByName(kind, packed.Span) && !isUnindexed;
+        ulong flags = (isByName ? NameOrder.HeaderFlag : 0) | (hash.IsIndexed ? HashHeader.IndexFlag : 0);
+        ulong declaredCount = (Varint.Read(ref header) - flags) >> 1;
         var elements = new ElementReader(kind, packed.Span, 0);
         List<(ulong Hash, int Start, int Length)> names = [];
         ElementReader previous = default;
@@ -37,13 +40,31 @@ public static class PackedCheck
             bool isInOrder = kind != RowKind.SortedSet || count == 0 || previous.Score < elements.Score
                 || (previous.Score == elements.Score && previous.Name.SequenceCompareTo(elements.Name) < 0);
             isInOrder &= !isByName || count == 0 || NameOrder.Compare(previous.Name, elements.Name) < 0;
-            if (!isInOrder || double.IsNaN(elements.Score))
+            if (!isInOrder || double.IsNaN(elements.Score) || elements.IsDeadline
+                || (elements.ExpiryMs != 0 && !hash.IsIndexed && !isUnindexed))
                 return false;
             if (ElementReader.HasUniqueNames(kind))
                 names.Add((StableHash.Hash64(elements.Name), elements.Ranges.NameStart, elements.Ranges.NameLength));
         }
-        return count > 0 && count == declaredCount && elements.NextOffset == packed.Length
-            && (kind == RowKind.Hash || !ElementReader.HasExpiries(packed.Span)) && AreDistinct(names, packed);
+        return count > 0 && count == declaredCount && (kind == RowKind.Hash || !isUnindexed)
+            && (hash.IsIndexed ? AreValidDeadlines(hash, packed.Span) : elements.NextOffset == packed.Length)
+            && AreDistinct(names, packed);
+    }
+
+    /// <summary>Checks that an indexed hash has exactly the deadlines and the header that its fields imply.</summary>
+    private static bool AreValidDeadlines(HashHeader header, ReadOnlySpan<byte> packed)
+    {
+        var deadlines = new DeadlineList();
+        var fields = new ElementReader(RowKind.Hash, packed, 0);
+        while (fields.MoveNext())
+        {
+            if (fields.ExpiryMs != 0)
+                deadlines.Add(fields.Name, fields.ExpiryMs);
+        }
+        bool isSame = deadlines.Sort(header.Fields) == header with { ExpiredUpToMs = 0 };
+        using var expected = new ByteWriter();
+        deadlines.WriteTo(expected);
+        return isSame && packed[fields.NextOffset..].SequenceEqual(expected.Written);
     }
 
     private static bool AreDistinct(List<(ulong Hash, int Start, int Length)> names, ReadOnlyMemory<byte> packed)

@@ -176,7 +176,11 @@ public ref struct RowView
     public readonly bool LacksValue => !IsShort && Kind != RowKind.None && !HasVisibleCell();
 
     /// <summary>Whether this is a hash with field TTLs (<see cref="ElementReader.HasExpiries"/>).</summary>
-    public readonly bool HasFieldExpiries => Large is null && Kind == RowKind.Hash && ElementReader.HasExpiries(Value);
+    public readonly bool HasFieldExpiries => Kind == RowKind.Hash && ElementReader.HasExpiries(WithoutElements.Value);
+
+    /// <summary>Whether this is a hash whose field TTLs keep it in one piece (<see cref="HashHeader"/>).</summary>
+    public readonly bool HasUnindexedExpiries =>
+        Large is null && Kind == RowKind.Hash && ElementReader.HasUnindexedExpiries(Value);
 
     /// <summary>
     /// Whether the value may already include the write with this version, so that a command such as INCR must not be
@@ -307,7 +311,8 @@ public ref struct RowView
     public readonly bool IsExpired(long wallMs) => HasExpiry && ExpiryMs <= wallMs;
 
     /// <summary>Whether the key has expired, or is a hash whose fields have all expired.</summary>
-    public readonly bool IsFullyExpired(long wallMs) => IsExpired(wallMs) || (HasFieldExpiries && !ElementReader.HasLiveField(Value, wallMs));
+    public readonly bool IsFullyExpired(long wallMs) =>
+        IsExpired(wallMs) || (HasFieldExpiries && !ElementReader.HasLiveField(WithoutElements.Value, wallMs));
 
     /// <summary>Views bytes that <see cref="TryDecode"/> has accepted before, without checking them again.</summary>
     public static RowView FromValidated(Version max, ReadOnlySpan<byte> bytes) =>

@@ -106,7 +106,8 @@ public sealed class LargeCollectionTests
         int a = random.Below(300), b = a + random.Below(30);
         return random.Below(grows ? 40 : 52) switch
         {
-            < 7 => $"HSET h {Pairs(() => $"f{random.Below(400)} value{random.Below(10_000)}")}",
+            < 5 => $"HSET h {Pairs(() => $"f{random.Below(400)} value{random.Below(10_000)}")}",
+            < 7 => RandomFieldTtlCommand(random),
             < 13 => $"SADD s {RandomNames("m", 6)}",
             < 20 => $"ZADD z {Pairs(() => $"{random.Below(40) / 4.0} m{random.Below(400)}")}",
             < 24 => $"{(random.Chance(0.5) ? "LPUSH" : "RPUSH")} l {RandomNames("e", 6)}",
@@ -139,6 +140,21 @@ public sealed class LargeCollectionTests
             49 => $"ZREMRANGEBYRANK z {a} {b}",
             50 => random.Chance(0.5) ? $"LTRIM l {random.Below(3)} -{1 + random.Below(3)}" : $"LREM l {random.Below(5) - 2} e{a}",
             _ => random.Chance(0.2) ? $"DEL {"hszl"[random.Below(4)]}" : $"ZREMRANGEBYSCORE z ({a % 10} {a % 10 + 0.25}",
+        };
+    }
+
+    /// <summary>The fields do not expire during a test, because the clocks of its clusters may differ.</summary>
+    private static string RandomFieldTtlCommand(SeededRandom random)
+    {
+        long expiryMs = 1_900_000_000_000 + random.Below(20);
+        string fields = $"FIELDS 3 f{random.Below(400)} f{random.Below(400)} f{random.Below(400)}";
+        return random.Below(6) switch
+        {
+            < 2 => $"HSETEX h PXAT {expiryMs} FIELDS 2 f{random.Below(400)} a f{random.Below(400)} b",
+            2 => $"HPEXPIREAT h {expiryMs} {fields}",
+            3 => $"HGETEX h PXAT {expiryMs} {fields}",
+            4 => $"HPERSIST h {fields}",
+            _ => $"HPEXPIRETIME h {fields}",
         };
     }
 

@@ -113,7 +113,7 @@ public sealed class PagedCostTests
     }
 
     [Fact]
-    public void Field_commands_that_set_no_ttl_read_only_their_fields()
+    public void Field_commands_read_only_their_fields()
     {
         Start(nodes: 1);
         Fill("HSET h", static i => $" f{i} {Name(i)}");
@@ -123,7 +123,7 @@ public sealed class PagedCostTests
             "HGETEX h PXAT 1 FIELDS 2 f3 f3", "HEXPIRE h 0 FIELDS 2 f4 absent", "HSETEX h FIELDS 2 f5 x new y",
             "HSETEX h FNX KEEPTTL FIELDS 1 f6 x", "HSETEX h PXAT 1 FIELDS 1 f7 x",
             "HMGET h f3 f4 f5 f6 f7 new", "HLEN h");
-        CheckRefused("HEXPIRE h 100 FIELDS 1 f1");
+        CheckCheap("HEXPIRE h 100000 FIELDS 1 f1", "HSETEX h EX 100000 FIELDS 1 f8 x", "HPERSIST h FIELDS 2 f1 f9");
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Collections;
 using Torc.Cli.Restore;
 using Torc.Core.Maps;
+using Torc.Protocols.Resp;
 using Torc.Services.Migration;
 
 namespace Torc.Cli.Migration.Target;
@@ -74,7 +75,12 @@ internal sealed class BulkKeyOperations(ICommandChannel cluster)
             foreach (byte[][] keys in _reader.Scan(database))
             {
                 checkpoints.AddRange(keys.Where(key => Checkpoint.IsCheckpointKey(database, key)));
-                RunOnEach("TORC.UNHOLD", database, keys);
+                // The reply is a number while a very large hash needs further calls.
+                for (byte[][] left = keys; left.Length > 0;)
+                {
+                    RespValue[] replies = RunOnEach("TORC.UNHOLD", database, left);
+                    left = [.. left.Where((_, index) => replies[index].Kind == RespKind.Integer)];
+                }
                 progress.Add(keys.Length);
             }
         }
@@ -82,11 +88,11 @@ internal sealed class BulkKeyOperations(ICommandChannel cluster)
         UnfinishedImport.Clear(cluster);
     }
 
-    private void RunOnEach(string command, int database, IEnumerable<byte[]> keys)
+    private RespValue[] RunOnEach(string command, int database, IEnumerable<byte[]> keys)
     {
         using var batch = CommandBatch.InDatabase(database);
         foreach (byte[] key in keys)
             batch.Add(command, key);
-        cluster.CallOrThrow(batch);
+        return cluster.CallOrThrow(batch)[1..]; // without the reply to SELECT
     }
 }

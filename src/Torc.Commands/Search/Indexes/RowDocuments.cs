@@ -34,13 +34,8 @@ internal sealed class RowDocuments
         && !row.LacksValue && (row.Kind == RowKind.Hash || row.ValueLength <= JsonBytesMax);
 
     /// <summary>Returns the next time at which a field of the hash expires, or 0 if no field will.</summary>
-    public static long NextFieldExpiryMs(in RowView row, long wallMs)
-    {
-        long next = 0;
-        for (ElementReader fields = row.HasFieldExpiries ? new ElementReader(row, wallMs) : default; fields.MoveNext();)
-            next = fields.ExpiryMs != 0 && (next == 0 || fields.ExpiryMs < next) ? fields.ExpiryMs : next;
-        return next;
-    }
+    public static long NextFieldExpiryMs(in RowView row, long wallMs) =>
+        Expirations.NextFieldMs(row, wallMs) is not long.MaxValue and long nextMs ? nextMs : 0;
 
     /// <summary>Returns the full document of a loaded row for which <see cref="IsIndexable"/> is true.</summary>
     public Document FullDocument(scoped in RowView row, long wallMs) => row.Kind == RowKind.Hash ? Pairs(row, wallMs, null) : Document.OfJson(row.Value);

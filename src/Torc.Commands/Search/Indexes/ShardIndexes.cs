@@ -197,7 +197,7 @@ public sealed class ShardIndexes : IRowObserver
             bool accepts = index.Accepts(row);
             isAccepted |= accepts;
             long stepsBefore = index.Part.JsonPathSteps;
-            if (!accepts || (row.HasFieldExpiries && !ElementReader.HasLiveField(row.Value, wallMs)))
+            if (!accepts || (row.HasFieldExpiries && !ElementReader.HasLiveField(row.WithoutElements.Value, wallMs)))
                 index.Part.Remove(key);
             else if (!defers && !(hasSameContent && index.Part.TryUpdateVersion(key, version ??= RowDocuments.VersionOf(row), row.ExpiryMs)))
                 index.Part.Put(partition, key, version ??= RowDocuments.VersionOf(row), row.ExpiryMs, Documents.IndexedFields(index.Entry.Definition, row, wallMs));

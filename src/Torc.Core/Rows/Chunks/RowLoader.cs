@@ -27,7 +27,9 @@ public sealed class RowLoader
         {
             RowKind.String => new LargeText(default),
             RowKind.Stream => new LargeStream(default, (int)new StreamHeader(manifest.Header).BlocksLength),
-            RowKind kind => new LargeElements(kind, row.Count, NameOrder.IsOrderedByName(kind, manifest.Header)),
+            RowKind kind => new LargeElements(
+                kind, new ElementReader(kind, row.Header, 0).DeclaredCount,
+                NameOrder.IsOrderedByName(kind, manifest.Header)),
         };
     }
 

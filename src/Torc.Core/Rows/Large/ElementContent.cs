@@ -1,3 +1,5 @@
+using Torc.Core.Rows.Trees;
+
 namespace Torc.Core.Rows.Large;
 
 /// <summary>An element of a large collection. It is valid until the collection changes.</summary>
@@ -42,6 +44,18 @@ internal abstract class ElementContent : LargeContent
     /// ordered by name.
     /// </summary>
     public abstract (int Rank, long Offset) InsertionPoint(double score, scoped ReadOnlySpan<byte> name);
+
+    /// <summary>
+    /// Like the other overload, for a key of <see cref="NameOrder.KeyOf"/>. The key of a deadline can also be found in
+    /// a hash whose fields are in insertion order.
+    /// </summary>
+    public abstract (int Rank, long Offset) InsertionPoint(TreeKey key, scoped ReadOnlySpan<byte> name);
+
+    /// <summary>In a hash, the rank of the first deadline after a time, or the count if there is none.</summary>
+    public int RankAfterDeadline(long expiryMs) => InsertionPoint(new TreeKey(0, (ulong)expiryMs + 1), default).Rank;
+
+    /// <summary>Returns a reader that is at the deadline with this rank (<see cref="HashHeader"/>).</summary>
+    public ElementReader DeadlineAt(int rank) => PackedElements.Read(RowKind.Hash, Find(rank).Packed);
 
     /// <summary>
     /// Packs about <paramref name="wanted"/> elements, starting at a cursor. Returns the next cursor, or 0 at the end.

@@ -37,6 +37,12 @@ public sealed class LargeEdit : LargeValue
     /// <summary>The number of separate ranges that the edit changes.</summary>
     public int SpliceCount { get; private set; }
 
+    /// <summary>
+    /// The number of expired hash fields that the edit removes, and the time by which they have expired. Only the node
+    /// that has run the command knows them.
+    /// </summary>
+    public (int Fields, long UpToMs) Expired { get; internal set; }
+
     /// <summary>The row that the edit applies to.</summary>
     public LargeRow Row => _row;
 
@@ -131,6 +137,7 @@ public sealed class LargeEdit : LargeValue
         _flattened.ClearAndTrim(KeptBytesMax);
         (_end, _addedAt, _length, _count) = (0, -1, _row.Content.Length, 0);
         SpliceCount = 0;
+        Expired = default;
     }
 
     /// <summary>Finishes the edit by writing the new summary.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
+using Torc.Core.Rows.Trees;
 
 namespace Torc.Core.Rows.Large;
 
@@ -79,7 +80,7 @@ internal sealed class LargeElements : ElementContent
 
     public Page? First => _tree.First;
 
-    /// <summary>The index from names to pages, or null for a list.</summary>
+    /// <summary>The index from names to pages, or null for a list. It omits the deadlines of a hash.</summary>
     public NameIndex? Names => _names;
 
     /// <summary>The page that an entry of the name index refers to.</summary>
@@ -87,7 +88,7 @@ internal sealed class LargeElements : ElementContent
 
     /// <summary>Splits packed elements into pages. Returns false if the bytes are malformed.</summary>
     /// <param name="kind">The type of the collection.</param>
-    /// <param name="packed">The packed elements, without the header. They must not have expiry times.</param>
+    /// <param name="packed">The packed elements, without the header (<see cref="PackedElement"/>).</param>
     /// <param name="header">The header of the value.</param>
     /// <param name="elements">The result.</param>
     public static bool TryMake(
@@ -95,7 +96,8 @@ internal sealed class LargeElements : ElementContent
         [NotNullWhen(true)] out LargeElements? elements)
     {
         int count = LargeRow.CountOf(kind, header);
-        var made = new LargeElements(kind, count, NameOrder.IsOrderedByName(kind, header));
+        int names = new ElementReader(kind, header, 0).DeclaredCount;
+        var made = new LargeElements(kind, names, NameOrder.IsOrderedByName(kind, header));
         elements = made.Append(packed, isLast: true) == packed.Length && made.Count == count ? made : null;
         return elements is not null;
     }
@@ -162,7 +164,7 @@ internal sealed class LargeElements : ElementContent
             PackedElement element = default;
             for (int index = 0; element.MoveNext(Kind, packed); index++)
             {
-                if (!element.HasName(packed, name))
+                if (!element.HasName(packed, name) || element.IsDeadline(packed))
                     continue;
                 location = new ElementLocation(page, index, element);
                 return true;
@@ -196,7 +198,7 @@ internal sealed class LargeElements : ElementContent
         if (Count == 0)
             return default;
         if (IsOrderedByName)
-            return BeforeName(name);
+            return InsertionPoint(NameOrder.KeyOf(name), name);
         Page page = _tree.Search(score, name);
         page.Prefetch();
         (int rank, int offset) = PageTree.PositionOf(page);
@@ -233,17 +235,19 @@ internal sealed class LargeElements : ElementContent
     }
 
     /// <summary>
-    /// Finds the insertion point of a name. A simple binary search is fast enough, because a collection is ordered by
-    /// name only shortly before it is paged to disk.
+    /// A binary search over the ranks, which takes a few microseconds. Branches have no keys for it, because only
+    /// deadlines need it, and the names of a collection that is about to be paged to disk.
     /// </summary>
-    private (int Rank, long Offset) BeforeName(scoped ReadOnlySpan<byte> name)
+    public override (int Rank, long Offset) InsertionPoint(TreeKey key, scoped ReadOnlySpan<byte> name)
     {
         int low = 0, high = Count;
         while (low < high)
         {
             int middle = (low + high) >>> 1;
             ElementLocation location = At(middle);
-            if (NameOrder.Compare(location.Element.Name(location.Page.Packed), name) < 0)
+            ReadOnlySpan<byte> packed = location.Page.Packed, other = location.Element.Name(packed);
+            int order = NameOrder.Compare(NameOrder.KeyOf(other, location.Element.DeadlineMs(packed)), key);
+            if (order < 0 || (order == 0 && other.SequenceCompareTo(name) < 0))
                 low = middle + 1;
             else
                 high = middle;
@@ -257,7 +261,7 @@ internal sealed class LargeElements : ElementContent
         int count = 0;
         while (element.MoveNext(Kind, page.Packed))
         {
-            if ((uint)StableHash.Hash64(element.Name(page.Packed)) != hash)
+            if ((uint)StableHash.Hash64(element.Name(page.Packed)) != hash || element.IsDeadline(page.Packed))
                 continue;
             packed.Write(page.Packed[element.Start..element.End]);
             count++;
@@ -434,7 +438,7 @@ internal sealed class LargeElements : ElementContent
     {
         PackedElement old = default, next = default;
         return _names is not null && old.MoveNext(Kind, removed) && next.MoveNext(Kind, added) && old.End == removed.Length && next.End == added.Length
-            && old.Name(removed).SequenceEqual(next.Name(added));
+            && old.Name(removed).SequenceEqual(next.Name(added)) && old.IsDeadline(removed) == next.IsDeadline(added);
     }
 
     private void Change(Page page, int at, int removed, int removedCount, ReadOnlySpan<byte> added)
@@ -444,7 +448,8 @@ internal sealed class LargeElements : ElementContent
         for (; element.MoveNext(Kind, added); addedCount++)
         {
             _sum += StableHash.Hash64(added[element.Start..element.End]);
-            _names?.Add(StableHash.Hash64(element.Name(added)), page.Id);
+            if (!element.IsDeadline(added))
+                _names?.Add(StableHash.Hash64(element.Name(added)), page.Id);
         }
         Check.That(element.End == added.Length);
         Write(page, at, removed, removedCount, added, addedCount);
@@ -469,7 +474,8 @@ internal sealed class LargeElements : ElementContent
         for (; element.MoveNext(Kind, removed); count++)
         {
             _sum -= StableHash.Hash64(removed[element.Start..element.End]);
-            _names?.Remove(StableHash.Hash64(element.Name(removed)), page.Id);
+            if (!element.IsDeadline(removed))
+                _names?.Remove(StableHash.Hash64(element.Name(removed)), page.Id);
         }
         return count;
     }
@@ -512,7 +518,10 @@ internal sealed class LargeElements : ElementContent
         int count = from.Count - kept;
         PackedElement element = default;
         while (_names is not null && element.MoveNext(Kind, moved))
-            _names.Move(StableHash.Hash64(element.Name(moved)), from.Id, to.Id);
+        {
+            if (!element.IsDeadline(moved))
+                _names.Move(StableHash.Hash64(element.Name(moved)), from.Id, to.Id);
+        }
         Write(to, to.Length, 0, 0, moved, count);
         Write(from, start, moved.Length, count, default, 0);
     }

@@ -16,7 +16,7 @@ namespace Torc.Core.Rows.Large;
 /// A chunked row is stored as a checkpoint in several chunks, plus a journal of later changes. Its manifest lists both.
 /// A paged row is a chunked row whose chunks are B+ tree nodes that are loaded on demand. Reading a node that is not in
 /// memory may throw a page fault. The nodes in memory are only a cache, and can always be dropped.
-/// A hash with field TTLs is never a large row, because every read of it checks the time of every field.
+/// A hash with field TTLs can be a large row only if it is indexed (<see cref="HashHeader"/>).
 /// </remarks>
 public sealed class LargeRow : LargeValue
 {
@@ -142,7 +142,8 @@ public sealed class LargeRow : LargeValue
         large = row.IsChunked ? row.Large as LargeRow : null;
         if (large is not null)
             return true;
-        if (row.Large is not null || !row.IsSingleVersion || !row.HasValue || row.Kind == RowKind.Json || !row.Attributes.IsNone || row.HasFieldExpiries)
+        if (row.Large is not null || !row.IsSingleVersion || !row.HasValue || row.Kind == RowKind.Json
+            || !row.Attributes.IsNone || row.HasUnindexedExpiries)
             return false;
         ReadOnlySpan<byte> value = row.Value, packed = value[ValuePatch.HeaderBytesOf(row.Kind, value)..];
         LargeContent? content = row.Kind switch
@@ -259,17 +260,16 @@ public sealed class LargeRow : LargeValue
     public LargeEdit OrderByName(Version version, long expiryMs)
     {
         Check.That(_manifest is not null && NeedsNameOrder);
-        using var header = new ByteWriter();
-        NameOrder.WriteHeader(header, Count);
-        LargeEdit edit = Edit;
-        edit.Begin();
-        edit.End(version, expiryMs, header.Written);
-        return edit;
+        return WithHeader(version, expiryMs, NameOrder.WithFlag(Kind, Header));
     }
 
     /// <summary>Returns the element count that a value's header declares.</summary>
-    public static int CountOf(RowKind kind, ReadOnlySpan<byte> header) =>
-        kind is RowKind.String or RowKind.Stream ? 0 : new ElementReader(kind, header, 0).DeclaredCount;
+    public static int CountOf(RowKind kind, ReadOnlySpan<byte> header) => kind switch
+    {
+        RowKind.String or RowKind.Stream => 0,
+        RowKind.Hash => HashHeader.Read(header).Elements,
+        _ => new ElementReader(kind, header, 0).DeclaredCount,
+    };
 
     /// <summary>
     /// Computes the <see cref="Checksum"/> of any row, because a row may be contiguous on this replica and large on
@@ -288,6 +288,8 @@ public sealed class LargeRow : LargeValue
         ulong sum = 0;
         while (elements.MoveNext())
             sum += StableHash.Hash64(value[elements.Start..elements.NextOffset]);
+        for (var deadline = new PackedElement { End = elements.NextOffset }; deadline.MoveNext(row.Kind, value);)
+            sum += StableHash.Hash64(value[deadline.Start..deadline.End]);
         return Combine(sum, row.Length);
     }
 
@@ -377,11 +379,14 @@ public sealed class LargeRow : LargeValue
     }
 
     /// <summary>Returns an edit that changes only the version and the expiry time.</summary>
-    public LargeEdit WithVersionAndExpiry(Version version, long expiryMs)
+    public LargeEdit WithVersionAndExpiry(Version version, long expiryMs) => WithHeader(version, expiryMs, Header);
+
+    /// <summary>Returns an edit that changes no element.</summary>
+    internal LargeEdit WithHeader(Version version, long expiryMs, ReadOnlySpan<byte> header)
     {
         LargeEdit edit = Edit;
         edit.Begin();
-        edit.End(version, expiryMs, Header);
+        edit.End(version, expiryMs, header);
         return edit;
     }
 
@@ -569,7 +574,7 @@ public sealed class LargeRow : LargeValue
 
     /// <summary>
     /// Whether the bytes are a valid summary for this row: the same type, a single version, the compact encoding
-    /// instead of the general one, and no field TTLs (bit 0 of a collection's header).
+    /// instead of the general one, and no field TTLs (bit 0 of a collection's header) unless the hash is indexed.
     /// </summary>
     private bool IsSummary(Version version, ReadOnlySpan<byte> summary, out int count)
     {
@@ -581,8 +586,10 @@ public sealed class LargeRow : LargeValue
             return rest.IsFullyRead;
         if (isValid && head.Kind == RowKind.Stream)
             return StreamHeader.IsExactHeader(rest.TakeRest());
-        ulong header = Varint.Read(ref rest);
-        count = (int)(header >> 1);
-        return isValid && (header & 1) == 0 && rest.IsFullyRead;
+        ReadOnlySpan<byte> encoded = rest.TakeRest();
+        bool hasExpiries = ElementReader.HasExpiries(encoded);
+        isValid &= HashHeader.TryRead(ref encoded, out HashHeader header) && encoded.IsEmpty;
+        count = header.Elements;
+        return isValid && hasExpiries == header.IsIndexed && (!hasExpiries || head.Kind == RowKind.Hash);
     }
 }

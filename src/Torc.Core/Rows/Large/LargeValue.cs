@@ -8,7 +8,7 @@ namespace Torc.Core.Rows.Large;
 /// </summary>
 public abstract class LargeValue
 {
-    /// <summary>The number of elements.</summary>
+    /// <summary>The number of elements, including the deadlines of a hash.</summary>
     public abstract int Count { get; }
 
     /// <summary>The length of the entire row in bytes.</summary>

@@ -1,11 +1,14 @@
 using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using Torc.Core.Rows.Trees;
 
 namespace Torc.Core.Rows.Large;
 
 /// <summary>
 /// The element order of a hash or set that is stored in a B+ tree on disk. Elements are sorted by the hashes of their
 /// names, in the order in which a scan of the in-memory <see cref="NameIndex"/> visits them, so a SCAN cursor stays
-/// valid when the collection moves between memory and disk. Names break ties.
+/// valid when the collection moves between memory and disk. Names break ties. The deadlines of a hash come after
+/// its fields (<see cref="HashHeader"/>).
 /// </summary>
 /// <remarks>
 /// Edits address elements by offset, so all replicas must have the same order. A hash therefore changes from insertion
@@ -36,12 +39,12 @@ public static class NameOrder
     public static byte[] WithFlag(RowKind kind, ReadOnlySpan<byte> header) =>
         AppliesTo(kind) && !IsOrderedByName(kind, header) ? Toggle(header) : header.ToArray();
 
-    /// <summary>Writes a hash or a set without field TTLs in this order.</summary>
+    /// <summary>Writes a hash or a set in this order. A hash with field TTLs must be indexed.</summary>
     public static void Write(ByteWriter to, RowKind kind, ReadOnlySpan<byte> value)
     {
-        var elements = new ElementReader(kind, value, 0);
-        WriteHeader(to, elements.Remaining);
-        ReadOnlySpan<byte> packed = value[elements.NextOffset..];
+        int headerBytes = ValuePatch.HeaderBytesOf(kind, value);
+        to.Write(WithFlag(kind, value[..headerBytes]));
+        ReadOnlySpan<byte> packed = value[headerBytes..];
         byte[] copy = BytePool.Rent(packed.Length);
         packed.CopyTo(copy);
         foreach (ReadOnlyMemory<byte> element in Sort(kind, [copy.AsMemory(0, packed.Length)]))
@@ -60,6 +63,15 @@ public static class NameOrder
 
     internal static int Compare(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) =>
         SortKeyOf(left).CompareTo(SortKeyOf(right)) is not 0 and int order ? order : left.SequenceCompareTo(right);
+
+    /// <param name="name">The element's name.</param>
+    /// <param name="deadlineMs">The expiry time if the element is a deadline, and otherwise 0.</param>
+    internal static TreeKey KeyOf(ReadOnlySpan<byte> name, long deadlineMs = 0) =>
+        new(SortKeyOf(name), (ulong)deadlineMs);
+
+    /// <summary>Compares the low halves first, because stored trees have the names in the high halves.</summary>
+    internal static int Compare(in TreeKey left, in TreeKey right) =>
+        left.Low != right.Low ? left.Low.CompareTo(right.Low) : left.High.CompareTo(right.High);
 
     /// <summary>The cursor of a scan that continues at a name.</summary>
     internal static ulong CursorOf(ReadOnlySpan<byte> name)
@@ -96,12 +108,16 @@ public static class NameOrder
     internal static IEnumerable<ReadOnlyMemory<byte>> Sort(RowKind kind, List<ReadOnlyMemory<byte>> pieces)
     {
         List<(ulong Key, int Piece, int Start)> entries = [];
+        int deadlines = 0; // they are at the end, and already in order
         for (int piece = 0; piece < pieces.Count; piece++)
         {
             for (PackedElement element = default; element.MoveNext(kind, pieces[piece].Span);)
+            {
                 entries.Add((SortKeyOf(element.Name(pieces[piece].Span)), piece, element.Start));
+                deadlines += element.IsDeadline(pieces[piece].Span) ? 1 : 0;
+            }
         }
-        entries.Sort((left, right) => left.Key != right.Key
+        CollectionsMarshal.AsSpan(entries)[..^deadlines].Sort((left, right) => left.Key != right.Key
             ? left.Key.CompareTo(right.Key)
             : NameAt(left.Piece, left.Start).SequenceCompareTo(NameAt(right.Piece, right.Start)));
         return entries.Select(entry => pieces[entry.Piece][entry.Start..ElementAt(entry.Piece, entry.Start).End]);

@@ -3,9 +3,18 @@ using System.Runtime.CompilerServices;
 
 namespace Torc.Core.Rows.Large;
 
-/// <summary>The position of one element within packed elements that have no header and no expiry times.</summary>
+/// <summary>
+/// The position of one element within packed elements that have no header. A hash must be indexed if it has field TTLs,
+/// and its deadlines are elements too (<see cref="HashHeader"/>).
+/// </summary>
 internal struct PackedElement
 {
+    /// <summary>The first byte after the name of a field with a TTL, and after the name of a deadline.</summary>
+    public const byte FieldMark = 0x80, DeadlineMark = 0x81;
+
+    /// <summary>The length of a mark and its expiry time.</summary>
+    public const int MarkedExpiryBytes = 2 + sizeof(long);
+
     /// <summary>Lengths below this are encoded in one byte.</summary>
     private const int OneByteLengths = 0x80;
 
@@ -21,6 +30,19 @@ internal struct PackedElement
     public readonly bool HasName(ReadOnlySpan<byte> packed, ReadOnlySpan<byte> name) =>
         NameLength == name.Length
         && (name.IsEmpty || (packed[NameStart + NameLength - 1] == name[^1] && Name(packed).SequenceEqual(name)));
+
+    /// <summary>Whether this is a deadline of a hash. Its name is that of its field.</summary>
+    public readonly bool IsDeadline(ReadOnlySpan<byte> packed) =>
+        End - NameStart - NameLength == MarkedExpiryBytes && packed[NameStart + NameLength] == DeadlineMark;
+
+    /// <summary>The expiry time of a deadline, and 0 for any other element.</summary>
+    public readonly long DeadlineMs(ReadOnlySpan<byte> packed) =>
+        IsDeadline(packed) ? BinaryPrimitives.ReadInt64LittleEndian(packed[(End - sizeof(long))..]) : 0;
+
+    /// <summary>Whether a mark follows the name of a hash field that ends at this offset.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool IsMarkAt(ReadOnlySpan<byte> packed, int at) =>
+        at < packed.Length - 1 && packed[at] is FieldMark or DeadlineMark && packed[at + 1] == 0;
 
     /// <summary>Finds the element with a given index, counting from the one that begins at a position.</summary>
     public static PackedElement At(RowKind kind, ReadOnlySpan<byte> packed, int start, int index)
@@ -50,12 +72,8 @@ internal struct PackedElement
         NameStart = at;
         NameLength = nameLength;
         at += nameLength;
-        if (kind == RowKind.Hash)
-        {
-            if (!TryReadLength(packed, ref at, out int valueLength))
-                return false;
-            at += valueLength;
-        }
+        if (kind == RowKind.Hash && !TrySkipValue(packed, ref at))
+            return false;
         End = at;
         return true;
     }
@@ -68,6 +86,21 @@ internal struct PackedElement
         {
         }
         return element.End == packed.Length;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static bool TrySkipValue(ReadOnlySpan<byte> packed, ref int at)
+    {
+        if (IsMarkAt(packed, at))
+        {
+            at += MarkedExpiryBytes;
+            if (packed[at - MarkedExpiryBytes] == DeadlineMark)
+                return at <= packed.Length;
+        }
+        if (!TryReadLength(packed, ref at, out int length))
+            return false;
+        at += length;
+        return true;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

@@ -98,7 +98,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
             int low = 1, high = children.Length - (endsWithMetadata ? 1 : 0);
             while (low < high)
             {
-                int middle = (low + high) >>> 1, order = children[middle].Key.Compare(key);
+                int middle = (low + high) >>> 1, order = layout.Compare(children[middle].Key, key);
                 if (order == 0 && layout.BreaksTiesByName)
                     order = FirstName(ref children[middle]).SequenceCompareTo(name);
                 if (order > 0)

@@ -48,6 +48,13 @@ public abstract class PagedValue
 
     public bool IsDraftLarge => DraftBytes > Cache.CommandBytesMax / 4;
 
+    /// <summary>
+    /// How many scattered elements a command may change in addition to those that it was asked to, without coming close
+    /// to its memory limit.
+    /// </summary>
+    internal int OptionalChangesMax => IsDraftLarge ? 0
+        : (int)Math.Clamp(Cache.CommandBytesMax / 8 / Main.Layout.LeafBytesMax(Cache.Shape), 1, int.MaxValue);
+
     private long DraftBytes => DirtyBytes - (_dirtyBeforeDraft ?? DirtyBytes);
 
     public static bool Supports(RowKind kind) => kind

@@ -130,6 +130,8 @@ public sealed class TreeAudit
     private static bool HasHeaderFor(LargeRow row, int count)
     {
         ReadOnlySpan<byte> header = row.Header;
+        if (row.Kind == RowKind.Hash && HashHeader.Read(header) is { IsIndexed: true } indexed)
+            return indexed.Elements == count;
         ulong flag = NameOrder.AppliesTo(row.Kind) ? NameOrder.HeaderFlag : 0;
         return Varint.TryRead(ref header, out ulong number) && count > 0 && number == (((ulong)count << 1) | flag);
     }

@@ -86,6 +86,9 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
     public override (int Rank, long Offset) InsertionPoint(double score, scoped ReadOnlySpan<byte> name) =>
         InsertionPoint(main, score, name);
 
+    public override (int Rank, long Offset) InsertionPoint(TreeKey key, scoped ReadOnlySpan<byte> name) =>
+        InsertionPoint(main, key, name);
+
     /// <summary>
     /// For a time series, returns the ranks of the sample blocks in the leaf that covers a timestamp.
     /// </summary>
@@ -107,6 +110,8 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
             var element = new PackedElement { End = (int)(offset - leaf.Offset) };
             while (element.MoveNext(Kind, leaf.Packed))
             {
+                if (element.IsDeadline(leaf.Packed))
+                    return 0;
                 ulong next = NameOrder.CursorOf(element.Name(leaf.Packed));
                 if (count >= wanted && next != cursor)
                     return next;
@@ -130,10 +135,8 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
         int rank = leaf.Rank;
         for (; element.MoveNext(tree.Layout.Kind, leaf.Packed); rank++)
         {
-            ReadOnlySpan<byte> other = element.Name(leaf.Packed);
-            double score = tree.Layout.Order == TreeOrder.Score ? element.Score(leaf.Packed) : 0;
-            int order = tree.Layout.KeyOf(score, other).Compare(key);
-            if (order > 0 || (order == 0 && other.SequenceCompareTo(name) >= 0))
+            int order = tree.Layout.Compare(tree.Layout.KeyOf(element, leaf.Packed), key);
+            if (order > 0 || (order == 0 && element.Name(leaf.Packed).SequenceCompareTo(name) >= 0))
                 break;
         }
         return (rank, leaf.Offset + element.Start);

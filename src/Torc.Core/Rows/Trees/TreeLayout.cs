@@ -110,14 +110,22 @@ internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
         {
             TreeOrder.StreamId => KeyOf(new StreamBlock(packed, 0).FirstId),
             TreeOrder.Time => new TreeKey(FirstTimeOf(first.Name(packed)), 0),
-            _ => KeyOf(Order == TreeOrder.Score ? first.Score(packed) : 0, first.Name(packed)),
+            _ => KeyOf(first, packed),
         };
     }
+
+    /// <summary>The key of an element in a tree that is ordered by name or by score.</summary>
+    public TreeKey KeyOf(in PackedElement element, ReadOnlySpan<byte> packed) => Order == TreeOrder.Score
+        ? KeyOf(element.Score(packed), element.Name(packed))
+        : NameOrder.KeyOf(element.Name(packed), element.DeadlineMs(packed));
+
+    public int Compare(in TreeKey left, in TreeKey right) =>
+        Order == TreeOrder.Name ? NameOrder.Compare(left, right) : left.Compare(right);
 
     public TreeKey KeyOf(double score, ReadOnlySpan<byte> name)
     {
         if (Order == TreeOrder.Name)
-            return new TreeKey(NameOrder.SortKeyOf(name), 0);
+            return NameOrder.KeyOf(name);
         // Adding 0.0 turns -0 into 0. The bits are flipped below so that scores sort as unsigned integers.
         ulong bits = BitConverter.DoubleToUInt64Bits(score + 0.0);
         Span<byte> prefix = stackalloc byte[sizeof(ulong)];

@@ -17,6 +17,7 @@ using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Storage;
@@ -154,7 +155,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
 
     /// <summary>Whether the request needs the value of a row that is not loaded.</summary>
     public bool NeedsLoad(Request request, in RowView row) =>
-        !row.IsLoaded && request is { Owner: null, Kind: not CommandKind.Write }
+        !row.IsLoaded && request is { Owner: null or FieldSteps, Kind: not CommandKind.Write }
         && !request.Spec.Has(CommandTraits.MetadataOnly) && !ChunkedGetPlan.AppliesTo(shard, request, row);
 
     /// <summary>Whether the key's chunks are being loaded or fetched, so that its requests must wait.</summary>

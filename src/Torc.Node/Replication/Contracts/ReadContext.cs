@@ -106,7 +106,7 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     {
         if (!IsLive || _row.Kind != kind || _row.Large is not LargeRow large)
             return TryElements(kind, out elements);
-        elements = new ElementTable(large);
+        elements = new ElementTable(large, Now.EarliestMs);
         return true;
     }
 

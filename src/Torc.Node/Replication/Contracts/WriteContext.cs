@@ -36,6 +36,12 @@ public ref struct WriteContext
     /// </summary>
     private const int GapDivisor = 4;
 
+    /// <summary>
+    /// An edit also removes this many expired fields for each field that it touches, so that writers cannot outrun
+    /// expiry.
+    /// </summary>
+    private const int ExpiredFieldsPerChange = 2;
+
     private readonly ByteWriter _delta;
     private readonly ShardForHandlers _shard;
     private readonly WriteMode _mode;
@@ -69,6 +75,9 @@ public ref struct WriteContext
     public readonly NodeOptions Options => _shard.Options;
 
     internal readonly FeedTable Feeds => _shard.View.Map?.Feeds ?? FeedTable.None;
+
+    /// <summary>Whether the fields of a large hash may have TTLs (<see cref="HashHeader"/>).</summary>
+    public readonly bool MayIndexFieldTtls => _shard.View.Map?.Level >= ClusterLevel.IndexedFieldTtls;
 
     internal readonly bool IsPaged => _row.Large is LargeRow { IsPaged: true };
 
@@ -412,7 +421,7 @@ public ref struct WriteContext
     {
         if (!TryGetLargeRow(kind, out LargeRow? large))
             return TryElements(kind, out elements);
-        elements = new ElementTable(large);
+        elements = new ElementTable(large, Now.EarliestMs);
         return true;
     }
 
@@ -462,12 +471,38 @@ public ref struct WriteContext
     public void Store(RowKind kind, ref ElementTable elements)
     {
         if (elements.Count > 0 && elements.IsPartial)
-            SetEdit(elements.PackEdit(_stamp, Row.ExpiryMs));
+            StoreEdit(ref elements, ExpiredFieldsPerChange * elements.SlotCount);
         else if (elements.Count > 0)
-            elements.Pack(UpdateValue(kind));
+            elements.Pack(UpdateValue(kind), ShouldIndex(elements));
         else if (IsLive)
             Delete();
         elements.Dispose();
+    }
+
+    /// <summary>
+    /// Whether to pack a hash with its deadlines, which it needs to become a large row. They take space, so a hash that
+    /// fills a record stays as it is, unless a transaction can store it in chunks.
+    /// </summary>
+    public readonly bool ShouldIndex(scoped in ElementTable fields) =>
+        fields.IndexedBytes() is > 0 and long bytes && bytes >= _shard.Store.LargeBytesMin && MayIndexFieldTtls
+        && bytes + Request.Key.Length + ChunkedRows.RecordOverheadBytes
+            <= (_mode == WriteMode.Transaction ? RowBytesMax : ValueBytesMax);
+
+    /// <summary>
+    /// Removes the expired fields of a live hash, and returns their number. A large hash loses at most
+    /// <paramref name="largeCountMax"/> of them.
+    /// </summary>
+    internal int RemoveExpiredFields(int largeCountMax)
+    {
+        if (!TryGetLargeRow(RowKind.Hash, out LargeRow? large))
+        {
+            UpdateValue(RowKind.Hash).Write(Expirations.UnexpiredValue(Row, Now.EarliestMs));
+            return Expirations.Find(Row, Now.EarliestMs).Fields;
+        }
+        var fields = new ElementTable(large, Now.EarliestMs);
+        StoreEdit(ref fields, largeCountMax);
+        fields.Dispose();
+        return Edit!.Expired.Fields;
     }
 
     /// <summary>
@@ -569,6 +604,12 @@ public ref struct WriteContext
     [DoesNotReturn]
     private static void ThrowUndecodable(Request request) =>
         throw new InvariantException($"the delta of {request.Spec.Name} does not decode");
+
+    private void StoreEdit(scoped ref ElementTable elements, int expiredCountMax)
+    {
+        elements.RemoveExpired(expiredCountMax);
+        SetEdit(elements.PackEdit(_stamp, Row.ExpiryMs));
+    }
 
     private void SetEdit(LargeEdit edit)
     {

@@ -65,7 +65,7 @@ internal sealed class QuorumDeletes(ShardForExpiry shard, Action onSucceeded) : 
         _running.Remove(dbKeyHash, out ExpiredParts parts);
         if (!ReplyReader.IsError(reply))
             onSucceeded();
-        if (!reply.SequenceEqual(":1\r\n"u8) || keyspace == KeyspaceSettings.SystemId)
+        if (reply is not [(byte)':', not (byte)'0', ..] || keyspace == KeyspaceSettings.SystemId)
             return;
         shard.KeyStats.CountExpiry(parts, isBySweep: true);
         shard.Emit(new NodeEvent(NodeEventKind.Expired, partition));

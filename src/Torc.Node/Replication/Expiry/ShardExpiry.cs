@@ -6,8 +6,9 @@
 // establishes the invariant after a start, and DeadlinePurge restores it after a flush or a move.
 //
 // Usually each replica replaces a due row with a tombstone of exactly that row's versions, and sends no message. If
-// ExpiryRules forbids that, the key's first healthy replica deletes the key through a quorum (QuorumDeletes). An entry
-// that cannot be handled at once moves to another lane of the queue, so that it never delays the entries behind it.
+// ExpiryRules forbids that, the key's first healthy replica deletes the key through a quorum (QuorumDeletes). It also
+// removes the expired fields of a large hash, in steps (FieldSteps). An entry that cannot be handled at once moves to
+// another lane of the queue, so that it never delays the entries behind it.
 
 using Torc.Core.Maps;
 using Torc.Core.Replication;
@@ -29,7 +30,7 @@ public sealed class ShardExpiry
     private const int DiskReadsMax = 32;
 
     /// <summary>A delete between data centers takes far longer, so this many times as many run at once.</summary>
-    private const int CrossSiteMultiplier = 32;
+    internal const int CrossSiteMultiplier = 32;
 
     /// <summary>At most one in this many retries of a tick's budget may leave its entry in the queue.</summary>
     private const int RetryDivisor = 8;
@@ -39,6 +40,7 @@ public sealed class ShardExpiry
     private readonly AbsentSites _absentSites;
     private readonly ExpiryRules _rules;
     private readonly QuorumDeletes _deletes;
+    private readonly FieldSteps _fieldSteps;
     private readonly Reconnection _reconnection;
     private readonly ExpiryBackpressure _backpressure;
     private readonly DeadlineLoader _loader;
@@ -59,6 +61,7 @@ public sealed class ShardExpiry
         _absentSites = new AbsentSites(shard);
         _rules = new ExpiryRules(shard, _absentSites);
         _deletes = new QuorumDeletes(shard, () => _endedInTurn++);
+        _fieldSteps = new FieldSteps(shard);
         _reconnection = new Reconnection(shard);
         _backpressure = new ExpiryBackpressure(shard, _reconnection);
         _loader = new DeadlineLoader(shard);
@@ -109,6 +112,7 @@ public sealed class ShardExpiry
     {
         _credits = _endedInTurn;
         _endedInTurn = 0;
+        _fieldSteps.OnTurnEnding();
     }
 
     /// <summary>
@@ -117,6 +121,12 @@ public sealed class ShardExpiry
     /// </summary>
     internal bool Advance()
     {
+        if (_fieldSteps.TryTakeWaiting(out QueuedDeadline waiting))
+        {
+            if (MayRun())
+                Examine(waiting, null);
+            return true;
+        }
         long added = _queue.Totals.Added - _creditedTotal;
         int ended = _credits;
         if (added + ended == 0)
@@ -183,7 +193,7 @@ public sealed class ShardExpiry
     /// <summary>Removes a due entry's data, starts to do so, or moves the entry to a lane to wait.</summary>
     private void Examine(in QueuedDeadline entry, ColdRead? finished)
     {
-        if (_deletes.IsRunning(entry.Keyspace, entry.Hash))
+        if (_deletes.IsRunning(entry.Keyspace, entry.Hash) || _fieldSteps.TryFollow(entry))
         {
             _queue.Move(entry, DeadlineLane.Blocked);
             return;
@@ -228,7 +238,10 @@ public sealed class ShardExpiry
         else if (_rules.LevelOf(key, row) is var level && !TryPostpone(entry, level))
         {
             _queue.Move(entry, DeadlineLane.Blocked); // where it stays if the delete fails
-            _deletes.Start(key, parts, level);
+            if (!parts.IsWholeKey && HashHeader.Of(row).IsIndexed)
+                _fieldSteps.Start(entry, key);
+            else
+                _deletes.Start(key, parts, level);
         }
     }
 

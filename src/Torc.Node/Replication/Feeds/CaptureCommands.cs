@@ -1,16 +1,21 @@
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Expiry;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Feeds;
 
 /// <summary>
 /// Internal commands that add change feed entries for expired keys, and for a feed's initial snapshot of the existing
-/// keys. They always run as transactions, and the transaction records the entries, not the handler in this file.
+/// keys. For a key with a feed they run as transactions, and the transaction records the entries, not the handler in
+/// this file. <see cref="FieldSteps"/> also uses the first command for other keys.
 /// </summary>
 internal static class CaptureCommands
 {
-    /// <summary><c>torc.feed.expire key</c>: removes an expired key or its expired fields. 1 if it did.</summary>
+    /// <summary>
+    /// <c>torc.feed.expire key</c>: removes an expired key or its expired fields, and returns 1 if it did. An indexed
+    /// hash may keep some expired fields for the next call, and the reply is the number of fields that it has lost.
+    /// </summary>
     public const string Expire = "torc.feed.expire";
 
     /// <summary>
@@ -54,11 +59,21 @@ internal static class CaptureCommands
     private static void OnWrite(ref WriteContext context)
     {
         long wallMs = context.Now.EarliestMs;
+        bool isIndexed = HashHeader.Of(context.Row).IsIndexed;
+        int fields = 0;
         // A transaction presents an expired value as missing, but the value must still be deleted and reported.
         if (context.HidesExpiredValue || context.Row.IsFullyExpired(wallMs))
+        {
+            fields = Expirations.Find(context.Row, wallMs).Fields;
             context.Delete();
+        }
         else if (Expirations.HasExpiredData(context.Row, wallMs))
-            context.UpdateValue(context.Row.Kind).Write(Expirations.UnexpiredValue(context.Row, wallMs));
-        context.Reply.Integer((IsSnapshot(context.Request.Spec) ? context.IsLive : context.Changed) ? 1 : 0);
+        {
+            fields = context.RemoveExpiredFields(FieldSteps.FieldsMaxOf(context.Row));
+        }
+        if (IsSnapshot(context.Request.Spec))
+            context.Reply.Integer(context.IsLive ? 1 : 0);
+        else
+            context.Reply.Integer(isIndexed ? fields : context.Changed ? 1 : 0);
     }
 }

@@ -35,6 +35,9 @@ internal readonly ref struct ValueChange(RowView before, long beforeMs, RowView 
 
     /// <summary>The new value is unrelated to the old one, as after RENAME.</summary>
     public bool IsReplacement { get; init; }
+
+    /// <summary>The new value is an edit of a large hash, of which only the removal of expired fields counts.</summary>
+    public bool IsExpiry { get; init; }
 }
 
 /// <summary>

@@ -14,6 +14,7 @@ namespace Torc.Node.Replication.Feeds;
 /// <remarks>
 /// A commit also removes any expired value or hash fields from the rows that it writes. So the first change of a row is
 /// preceded by an entry for that expiry. Time stands still within the transaction, so nothing else expires later.
+/// A large hash loses only the expired fields that an edit names, so each such edit is preceded by its own entry.
 /// </remarks>
 /// <param name="feeds">
 /// The feeds that cover the key. Empty if this node runs the commands for another node's transaction, which then writes
@@ -78,8 +79,16 @@ internal sealed class RowFeedCapture(FeedDefinition[] feeds, FeedValues values)
         long wallMs = context.Now.EarliestMs;
         try
         {
-            if (write.IsChanged && isFirstChange && (Expired is not null || Expirations.HasExpiredData(context.Row, wallMs)))
+            if (write.Edit is { Expired.Fields: > 0 })
+            {
+                var expiry = new ValueChange(context.Row, beforeMs: 0, write.Delta, wallMs) { IsExpiry = true };
+                Pending.Add(Describe(shard, KeyEvents.FieldsExpired, expiry, FeedValues.Old));
+            }
+            else if (write.IsChanged && isFirstChange && !(context.IsLive && context.Row.Large is LargeRow)
+                && (Expired is not null || Expirations.HasExpiredData(context.Row, wallMs)))
+            {
                 Pending.Add(Expired ?? DescribeExpiry(shard, context.Row, wallMs));
+            }
             // A new feed's snapshot command changes nothing, but records the existing value for that one feed.
             if (CaptureCommands.SnapshotFeedOf(context.Request) is not 0 and ulong feed && context.IsLive)
             {

@@ -234,10 +234,11 @@ internal static class KeyEvents
 
     /// <summary>
     /// Returns the notifications for the expired data that a write removes. Any write replaces an expired key, but only
-    /// hash commands remove individual expired fields.
+    /// hash commands remove individual expired fields, and an edit of a large hash may remove none.
     /// </summary>
     private static KeyEventList OfExpiry(in WriteContext context, byte commandEvent) =>
-        !context.IsLive || commandEvent == Expired || KindOf(commandEvent) == KeyEventKinds.Hash
+        !context.IsLive || ((commandEvent == Expired || KindOf(commandEvent) == KeyEventKinds.Hash)
+            && context.Edit is not { Expired.Fields: 0 })
             ? Of(Expirations.Find(context.Row, context.Now.EarliestMs))
             : default;
 

@@ -105,7 +105,7 @@ internal sealed class NameOrderCommand(ChunkOwner owner) : PendingIo(owner.Shard
     {
         context.Reply.Ok();
         RowView row = context.Row;
-        if (!context.IsLive || !NameOrder.AppliesTo(row.Kind) || row.HasFieldExpiries || context.Chunks is null
+        if (!context.IsLive || !NameOrder.AppliesTo(row.Kind) || row.HasUnindexedExpiries || context.Chunks is null
             || NameOrder.IsOrderedByName(row.Kind, row.WithoutElements.Value))
             return;
         context.IsBookkeeping = true; // INFO does not count it as a change

@@ -90,7 +90,7 @@ internal sealed class PagedRows
 
     /// <summary>Whether a row that is stored as one record could be paged.</summary>
     public bool MayPage(in RecordKey key, in RowView row) => row.Large?.Manifest is null && row.IsSingleVersion
-        && !row.HasFieldExpiries && MayPage(key, row.Kind, row.Length);
+        && !row.HasUnindexedExpiries && MayPage(key, row.Kind, row.Length);
 
     /// <summary>
     /// Returns whether a row must be paged even if memory is not short: it is too long, or some replica has already

@@ -38,13 +38,16 @@ internal sealed class ChosenVersions
         KeyOperation operation, ByteWriter to, Version stamp, in RowView row, out ExpiredParts expired)
     {
         long wallMs = operation.Shard.Now.EarliestMs;
-        bool drops = MustRemoveExpiredData(operation, row);
-        expired = drops ? Expirations.Find(row, wallMs) : default;
-        if (!drops)
-            return RowWriter.Rewrite(to, stamp, row);
-        Expirations.WriteUnexpired(to, stamp, row, wallMs);
-        return null;
+        expired = RemovesExpiredData(operation, row) ? Expirations.Find(row, wallMs) : default;
+        return MustRemoveExpiredData(operation, row)
+            ? Expirations.WriteUnexpired(to, stamp, row, wallMs)
+            : RowWriter.Rewrite(to, stamp, row);
     }
+
+    /// <summary>Whether <see cref="Rewrite"/> removes data. It only hides the expired fields of a large hash.</summary>
+    public static bool RemovesExpiredData(KeyOperation operation, in RowView row) =>
+        MustRemoveExpiredData(operation, row)
+        && (row.Large is not LargeRow || row.IsFullyExpired(operation.Shard.Now.EarliestMs));
 
     /// <summary>Counts and publishes the expiry that a rewrite has made final.</summary>
     public static void OnExpired(KeyOperation operation, ExpiredParts expired)
@@ -75,7 +78,7 @@ internal sealed class ChosenVersions
     /// </summary>
     public bool MayShowToTransaction(KeyOperation operation, in RowView row) =>
         MayShow(operation, row)
-        && !(operation.Request.IsLinearizable && row is { Large: not null, HasExpiry: true });
+        && !(operation.Request.IsLinearizable && row.Large is not null && Expirations.CanExpire(row));
 
     /// <summary>
     /// Returns how long a read waits for all replicas before it falls back to a rewrite at quorum, or 0 if some replica

@@ -391,7 +391,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>Called with the merged row of a quorum that has promised this timestamp.</summary>
     protected virtual void OnReady(in RowView row, Version stamp)
     {
-        if (!Map.Feeds.Covers(Request.Keyspace, Request.Key) || !ChosenVersions.MustRemoveExpiredData(this, row))
+        if (!Map.Feeds.Covers(Request.Keyspace, Request.Key) || !ChosenVersions.RemovesExpiredData(this, row))
         {
             RunAndWrite(row, stamp, last: default);
             return;

@@ -3,6 +3,7 @@ using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Paxos.OneRound;
@@ -78,12 +79,12 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     /// <summary>
     /// Whether Paxos is available for this request, whatever its kind. It is not in a database that keeps siblings
     /// (concurrent values of a key), because rewriting the row would keep only one of them. A request with an owner is
-    /// background work, and uses Paxos only to re-sort a hash or set (NameOrderCommand). The delete of an expired key
-    /// cannot use it, because that delete takes no new timestamp.
+    /// background work, and uses Paxos only to re-sort a hash or set (NameOrderCommand) and to remove expired fields
+    /// (FieldSteps). The delete of an expired key cannot use it, because that delete takes no new timestamp.
     /// </summary>
     public static bool SupportsAtomicUpdate(ClusterMap map, Request request) =>
         map.Level >= ClusterLevel.AtomicUpdates && !StaysInDataCenter(map, request)
-            && request.Owner is null or NameOrderCommand
+            && request.Owner is null or NameOrderCommand or FieldSteps
         && request.Keyspace < KeyspaceSettings.DataKeyspacesMax && request.Policy != KeyspacePolicy.Siblings;
 
     /// <summary>

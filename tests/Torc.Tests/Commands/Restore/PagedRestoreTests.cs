@@ -36,6 +36,7 @@ public sealed class PagedRestoreTests
         "HGET hash field7", "HSET hash new value", "HLEN hash", "PEXPIRETIME hash", "SISMEMBER set member9",
         "SREM set member9", "SCARD set", "ZSCORE sorted member7", "ZRANGE sorted 0 -1 WITHSCORES", "LRANGE list 0 -1",
         "XADD stream 999-1 a 1", "XRANGE stream - +", "XPENDING stream group", "TS.RANGE series - +",
+        "HPEXPIRETIME hash FIELDS 2 field7 field299",
     ];
 
     public static TheoryData<string> Defects => [.. TreeDefects.All.Keys];
@@ -322,7 +323,7 @@ public sealed class PagedRestoreTests
             string[] commands =
             [
                 $"HSET hash field{at} value{at}", $"SADD set member{at} another-member{at}",
-                $"RPUSH list the-element{at}",
+                $"RPUSH list the-element{at}", $"HPEXPIREAT hash {1_950_000_000_000 + (at % 7)} FIELDS 1 field{at / 2}",
                 $"ZADD sorted {at % 17} member{at}", $"XADD stream {at / 10}-{at + 1} text value{at}",
                 $"TS.ADD series {(at * 1_000) + random.Below(999)} {random.Below(int.MaxValue)}.{random.Below(99_999)}",
             ];

@@ -15,6 +15,7 @@ namespace Torc.Tests.Commands.Restore;
 internal static class TreeDefects
 {
     private const byte BlockBytes = 18;
+    private const long FarMs = 1_900_000_000_000;
 
     /// <summary>Length-prefixed one-letter names, sorted in <see cref="NameOrder"/>.</summary>
     private static readonly byte[][] Names =
@@ -32,6 +33,12 @@ internal static class TreeDefects
         ["set: first key of a branch"] = bad => SetOf(Set(A, B), WithWrongKey(Set(C, D), bad)),
         ["set: the tree of a list"] = bad => Plain(bad ? RowKind.Set : RowKind.List, [.. B, .. A]),
         ["hash: duplicate field"] = bad => Plain(RowKind.Hash, [.. A, .. C], [.. bad ? A : B, .. D]),
+        ["hash: order of deadlines"] = bad => Expiring(bad ? [(A, 2), (B, 1)] : [(B, 1), (A, 2)]),
+        ["hash: other time in a deadline"] = bad => Expiring(bad ? [(A, 1), (B, 2)] : [(B, 1), (A, 2)]),
+        ["hash: deadline of another field"] = bad => Expiring([(bad ? C : B, 1), (A, 2)]),
+        ["hash: missing deadline"] = bad => Expiring(bad ? [(A, 2)] : [(B, 1), (A, 2)]),
+        ["hash: latest time in the header"] = bad => Expiring([(B, 1), (A, 2)], latest: bad ? 3 : 2),
+        ["hash: TTL without an index"] = bad => Plain(RowKind.Hash, [.. A, .. bad ? Mark(0x80, 1) : [], .. D]),
 
         ["sorted set: order of scores"] = bad => Sorted([(1, A), (bad ? -1 : 2, B)]),
         ["sorted set: order of equal scores"] = bad => Sorted([(0, Long('a')), (-0.0, Long(bad ? 'A' : 'b'))]),
@@ -109,6 +116,19 @@ internal static class TreeDefects
 
     private static TestValue Plain(RowKind kind, params byte[][] leaves) =>
         TestValue.Of(kind, TestTree.Of(TreeLayout.MainOf(kind), leaves));
+
+    /// <summary>Builds a hash whose fields A and B expire at the times 2 and 1, and whose field C has no TTL.</summary>
+    private static TestValue Expiring((byte[] Name, int Time)[] deadlines, int latest = 2)
+    {
+        byte[] fields = [.. A, .. Mark(0x80, 2), .. D, .. B, .. Mark(0x80, 1), .. D, .. C, .. D];
+        byte[] index = [.. deadlines.SelectMany(static each => each.Name.Concat(Mark(0x81, each.Time)))];
+        int earliest = deadlines.Min(static each => each.Time);
+        var header = new HashHeader(Fields: 3, deadlines.Length, FarMs + earliest, FarMs + latest);
+        return Plain(RowKind.Hash, fields, index) with { Header = header.Encode(isOrderedByName: true) };
+    }
+
+    private static byte[] Mark(byte mark, int time) =>
+        Written(to => ElementWriter.WriteMarkedExpiry(to, mark, FarMs + time));
 
     private static TestTree Set(params byte[][] leaves) => Plain(RowKind.Set, leaves).Main;
 

@@ -362,7 +362,7 @@ internal sealed class TransactionRow : ITurnRow
     /// not write only some of its keys.
     /// </summary>
     public bool IsTooLongFor(ShardForExecution shard) =>
-        NeedsChunks(shard) && (_isPatch || Head.HasFieldExpiries || Head.Kind == RowKind.Json
+        NeedsChunks(shard) && (_isPatch || Head.HasUnindexedExpiries || Head.Kind == RowKind.Json
             || (Head.IsChunked && ExceedsRecordSize(shard))
             || (Manifest?.Trees is null
                 && Head.Length + Key.Length + ChunkedRows.RecordOverheadBytes > shard.Chunks.BytesMaxOf(Key)));
@@ -453,7 +453,7 @@ internal sealed class TransactionRow : ITurnRow
 
     /// <summary>Whether committing the row removes an expired value whose expiry no command has reported.</summary>
     public bool RemovesExpiredAt(long wallMs) =>
-        IsToBeWritten && (_wasExpired || (!_isChanged && !Version.IsNone && ValueAt(wallMs).Kind == RowKind.None));
+        IsToBeWritten && (_wasExpired || (!_isChanged && !Version.IsNone && KindAt(wallMs) == RowKind.None));
 
     /// <summary>
     /// Like <see cref="ValueAt"/>, but applies the patch to the fetched row and returns the entire value.
@@ -632,7 +632,7 @@ internal sealed class TransactionRow : ITurnRow
     public (RowKind Read, RowKind Now) KindsAt(long wallMs)
     {
         RowKind read = !IsFlushed && (_deadlineMs == 0 || _deadlineMs > wallMs) ? _kind : RowKind.None;
-        return (read, IsRemote ? Remote!.Kind ?? read : ValueAt(wallMs).Kind);
+        return (read, IsRemote ? Remote!.Kind ?? read : KindAt(wallMs));
     }
 
     /// <summary>The current expiry time, or 0 if there is none or only the coordinator knows it.</summary>
@@ -662,6 +662,10 @@ internal sealed class TransactionRow : ITurnRow
             return row;
         }
     }
+
+    /// <summary>The type of <see cref="ValueAt"/>, which cannot build the value of a draft from its summary.</summary>
+    private RowKind KindAt(long wallMs) =>
+        _draft is null ? ValueAt(wallMs).Kind : Head.IsLive(wallMs) ? Kind : RowKind.None;
 
     private bool ExceedsRecordSize(ShardCore shard) =>
         _isChanged && Key.Length + Bytes + ChunkedRows.RecordOverheadBytes > shard.RecordBytesMax / (_isPatch ? 2 : 1);

@@ -38,7 +38,12 @@ internal struct FeedHold
         bool isCovered = hold.Map.Feeds.Covers(hold.Request.Keyspace, hold.Request.Key);
         expired = null;
         if (!row.IsFullyExpired(hold.Shard.Now.EarliestMs))
-            return isCovered && row.HasFieldExpiries ? new TransactionValue(row.Kind, row.Value, row.ExpiryMs) : hold.Value;
+        {
+            // A large row is sent as a patch or a manifest, from which nothing is removed.
+            return isCovered && row is { Large: null, HasFieldExpiries: true }
+                ? new TransactionValue(row.Kind, row.Value, row.ExpiryMs)
+                : hold.Value;
+        }
         if (isCovered)
             expired = CapturedChange.Encode([RowFeedCapture.DescribeExpiredRow(hold.Shard.ForFeeds, row)]);
         return TransactionValue.Expired;

@@ -63,9 +63,20 @@ internal readonly ref struct TransactionValue(RowKind kind, ReadOnlySpan<byte> v
             }
             : default;
 
-    /// <summary>Like <see cref="Of"/>, for a row whose value is a patch.</summary>
-    public static TransactionValue OfPatch(scoped in RowView row, Version baseVersion, long wallMs) =>
-        row.IsExpired(wallMs) ? default : new TransactionValue(row.Kind, row.Value, row.ExpiryMs, baseVersion);
+    /// <summary>
+    /// Like <see cref="Of"/>, for a row whose value is a patch. Expired fields are not removed, but the patch makes
+    /// their expiry final.
+    /// </summary>
+    public static TransactionValue OfPatch(scoped in RowView row, Version baseVersion, long wallMs)
+    {
+        if (row.IsExpired(wallMs))
+            return default;
+        ReadOnlySpan<byte> patch = row.Value;
+        ReadOnlySpan<byte> header = row.Kind == RowKind.Hash ? new ValuePatch(patch).Header : default;
+        if (HashHeader.Read(header).HasExpiredFields(wallMs))
+            patch = (byte[])[.. patch[..^header.Length], .. HashHeader.WithFinalExpiry(header, wallMs)];
+        return new TransactionValue(row.Kind, patch, row.ExpiryMs, baseVersion);
+    }
 
     /// <summary>Represents a large row as a patch that changes nothing, so that its value need not be copied.</summary>
     public static TransactionValue Unchanged(scoped in RowView row, long wallMs) =>

@@ -31,7 +31,7 @@ public sealed class LargeRowTests
                 string label = $"{round}.{change}";
                 int changeCount = random.Chance(0.1) ? 200 : 1 + random.Below(3);
                 byte[] expected = Pack(kind, row, (ref ElementTable elements) => Change(kind, ref elements, random.Fork(label), changeCount));
-                var table = new ElementTable(large);
+                var table = new ElementTable(large, wallMs: 0);
                 Change(kind, ref table, random.Fork(label), changeCount);
                 LargeEdit edit = table.PackEdit(new Version(_stamp, 1), 0);
                 table.Dispose();
