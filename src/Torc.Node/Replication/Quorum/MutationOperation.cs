@@ -422,8 +422,8 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         ApplyOutcome.LacksBase =>
             "UNAVAILABLE no replica that is up has all chunks of this value; try again, or wait for nodes to come back",
         _ => $"{ErrorKinds.ValueTooLarge}: the limit for a key and its value or elements is "
-            + $"{shard.Rows.Chunks.BytesMaxOf(default)} bytes ({shard.RecordBytesMax} with field TTLs or a very long "
-            + $"key), and one command can write {shard.RecordBytesMax} bytes "
+            + $"{shard.Rows.Chunks.BytesMaxOf(default)} bytes ({shard.RecordBytesMax} with a very long key, or field "
+            + $"TTLs from before cluster level 10), and one command can write {shard.RecordBytesMax} bytes "
             + "or add half of that; send less at a time, or split the value over several keys",
     };
 

@@ -2,8 +2,10 @@ using Torc.Commands.Migration;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node;
+using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
+using Torc.Protocols.Resp;
 using Torc.Storage;
 using Torc.Tests.Commands.Indexes;
 using Torc.Tests.Node;
@@ -40,7 +42,7 @@ public sealed class LargeFieldTtlTests
             "HDEL d:h f8", "HLEN d:h", "HRANDFIELD d:h", "HSCAN d:h 0",
             $"MULTI|HPEXPIREAT d:h {FarMs} FIELDS 1 f7|EXEC",
         ];
-        foreach (int fields in (int[])[2_000, 40_000])
+        foreach (int fields in (int[])[1_500, 30_000])
         {
             Start(nodes: 3, isPaged);
             long soonMs = Loop.WallMs + HashModel.EpochMs;
@@ -88,7 +90,8 @@ public sealed class LargeFieldTtlTests
         long soonMs = Loop.WallMs + HashModel.EpochMs;
         Fill(0, expiring, $"PXAT {soonMs}");
         Fill(expiring, expiring + 3_000, $"PXAT {soonMs + HashModel.EpochMs}");
-        _client.Run("CONFIG SET notify-keyspace-events KA").ShouldBe("OK");
+        KeyEventLetters.TryParse("KA", out KeyEventKinds kinds).ShouldBeTrue();
+        Loop[0].Node.Configure(Loop.Options with { KeyEvents = kinds }, RespLimits.Default);
         SetBackgroundExpiry(isOn: false);
         JumpTo(soonMs);
         _client.Run("HLEN d:h", "HGET d:h f1").ShouldBe("3000 nil");

@@ -21,8 +21,8 @@ internal static class ChunkedCluster
     /// </summary>
     public static LoopCluster Of(
         int nodes, StorageMode mode = StorageMode.Log, long residentBytes = 1 << 26, int dataCenters = 1,
-        PagingOptions? paging = null) => new(
-        nodes, partitions: 1, shards: 1, dataCenters: dataCenters,
+        PagingOptions? paging = null, byte levelMax = ClusterLevel.Newest) => new(
+        nodes, partitions: 1, shards: 1, dataCenters: dataCenters, levelMax: levelMax,
         options: new NodeOptions { ChunkBytes = 4 << 10, Paging = paging ?? new() { RowBytesMin = int.MaxValue } },
         storage: new StorageOptions
         {

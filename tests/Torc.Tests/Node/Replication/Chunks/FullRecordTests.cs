@@ -1,8 +1,11 @@
+using Torc.Core.Maps;
+
 namespace Torc.Tests.Node.Replication.Chunks;
 
 /// <summary>
-/// Tests a value that fills its log record and cannot be split into chunks, because it has a field TTL or a very long
-/// key. One replica has missed the last write, and has since promised to reject it, so the row must be rewritten.
+/// Tests a value that fills its log record and cannot be split into chunks, because it has a very long key, or a field
+/// TTL in an older cluster. One replica has missed the last write, and has since promised to reject it, so the row must
+/// be rewritten.
 /// </summary>
 public sealed class FullRecordTests
 {
@@ -10,7 +13,7 @@ public sealed class FullRecordTests
 
     private static readonly string LongKey = new('k', ChunkedCluster.RecordBytes / 8);
 
-    private readonly LoopCluster _cluster = ChunkedCluster.Of(3);
+    private LoopCluster _cluster = ChunkedCluster.Of(3);
 
     public static MatrixTheoryData<bool, int> Cases { get; } = new([false, true], [0, StaleNode]);
 
@@ -64,6 +67,8 @@ public sealed class FullRecordTests
     private string Fill(bool hasLongKey, int node)
     {
         string key = hasLongKey ? LongKey : "k";
+        if (!hasLongKey)
+            _cluster = ChunkedCluster.Of(3, levelMax: ClusterLevel.IndexedFieldTtls - 1);
         _cluster.Ask(0, "HSET", key, "state", "old").ShouldBe(":1");
         if (!hasLongKey)
             _cluster.Ask(0, "HEXPIRE", key, "1000", "FIELDS", "1", "state").ShouldBe("*1 :1");
@@ -96,6 +101,6 @@ public sealed class FullRecordTests
     private void LeavePromises(int node, params string[] command)
     {
         _cluster[node].CallPipelined("TORC.CONSISTENCY READ ALL", "TORC.CONSISTENCY WRITE ALL").ShouldBe("+OK +OK");
-        _cluster.Ask(node, command).ShouldContain($"({ChunkedCluster.RecordBytes} with field TTLs or a very long key)");
+        _cluster.Ask(node, command).ShouldContain($"({ChunkedCluster.RecordBytes} with a very long key, or field");
     }
 }
