@@ -26,6 +26,9 @@ public sealed record CommandOptions : IFamilyOptions
     /// <summary>The most entries in a block of a stream, or 0 to limit only its bytes.</summary>
     public int StreamBlockEntriesMax { get; init; } = 100;
 
+    /// <summary>The most pending entries that a group keeps inline, where every command decodes them.</summary>
+    public int InlinePendingMax { get; init; } = 256;
+
     /// <summary>The limits that a stream gets when it first uses idempotency.</summary>
     public IdempotencyHeader StreamIdempotency { get; init; } = IdempotencyHeader.Default;
 

@@ -40,7 +40,8 @@ internal sealed class WrongStreams(Defect defect) : FrameTampering
         StreamEntriesBackwards entries = sent.Backwards(StreamId.Zero, StreamId.Max);
         if (defect == Defect.EntryLost && sent.Count > before.Count && entries.MoveNext())
             edit.Remove([entries.Id]);
-        if (defect == Defect.DeliveryForgotten && groups.MoveNext())
+        bool areInline = !before.HasPendingBlocks && !sent.HasPendingBlocks; // blocks cannot move to another stream
+        if (defect == Defect.DeliveryForgotten && areInline && groups.MoveNext())
             edit.SetGroup(groups.Name, groups.Open());
         using ByteWriter patch = new(), packed = new();
         edit.WritePatch(patch);

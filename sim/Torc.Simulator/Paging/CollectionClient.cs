@@ -18,7 +18,7 @@ internal sealed class CollectionClient
     private readonly CallerContext _context;
     private readonly SeededRandom _random;
     private readonly Caller _caller;
-    private readonly CollectionCommands _commands;
+    private readonly ICollectionCommands _commands;
     private readonly PagingWorkload _workload;
     private readonly string _prefix;
     private readonly List<string> _keys = [];
@@ -32,7 +32,9 @@ internal sealed class CollectionClient
         _context = context;
         _random = random;
         _caller = new Caller(context, FirstClient + number, random.Fork("connections"));
-        _commands = new CollectionCommands(kind, random.Fork("commands"));
+        _commands = kind == CollectionKind.PendingEntries
+            ? new PendingEntryCommands(random.Fork("commands"))
+            : new CollectionCommands(kind, random.Fork("commands"));
         _workload = workload;
         _prefix = $"tree{number}.{kind}.";
         _keys.Add(NextKey);
@@ -56,10 +58,12 @@ internal sealed class CollectionClient
         .Where(reply => reply.AtMicros <= _keys.Min(checkUntil))
         .Select(static reply => new Violation(OrderInvariant, $"at {reply.AtMicros} us: {reply.What}"));
 
-    private static bool IsMissingSeries(RespValue reply) =>
-        reply.IsError && reply.Text.EndsWith("the key does not exist", StringComparison.Ordinal);
+    /// <summary>Time series and consumer groups answer with an error where other collections are empty.</summary>
+    private static bool IsMissing(RespValue reply) => reply.IsError
+        && (reply.Text.EndsWith("the key does not exist", StringComparison.Ordinal)
+            || reply.Text.StartsWith("NOGROUP", StringComparison.Ordinal));
 
-    private static bool IsFailure(RespValue reply) => reply.IsError && !IsMissingSeries(reply);
+    private static bool IsFailure(RespValue reply) => reply.IsError && !IsMissing(reply);
 
     private static bool IsTimeout(RespValue reply) =>
         reply.IsError && reply.Text.StartsWith("TIMEOUT", StringComparison.Ordinal);

@@ -13,11 +13,21 @@ internal sealed record CollectionWrite(string[] Command, Func<CollectionState, C
 internal sealed record CollectionRead(
     string[] Command, Func<RespValue, IEnumerable<Element>> Parse, Func<CollectionState, IEnumerable<Element>> Expect);
 
+/// <summary>Generates the commands of a <see cref="CollectionClient"/>.</summary>
+internal interface ICollectionCommands
+{
+    CollectionWrite NextWrite(string key, bool maySetTtl);
+
+    CollectionRead ReadAll(string key);
+
+    CollectionRead ReadSome(string key);
+}
+
 /// <summary>
 /// Generates random commands that grow a collection to a few hundred elements and modify it at any position, to
 /// exercise the tree of pages that stores a large collection.
 /// </summary>
-internal sealed class CollectionCommands(CollectionKind kind, SeededRandom random)
+internal sealed class CollectionCommands(CollectionKind kind, SeededRandom random) : ICollectionCommands
 {
     private const int Names = 300, Values = 50, NameDigits = 4, AddedMax = 12, StreamEntriesMax = 50;
 

@@ -10,6 +10,9 @@ internal enum CollectionKind
     List,
     Stream,
     Series,
+
+    /// <summary>A stream's consumer group. An element is a pending entry and its consumer. It must come last.</summary>
+    PendingEntries,
 }
 
 /// <summary>A field and its value, a member and its score, an entry's ID, or a sample's time and value.</summary>

@@ -49,6 +49,9 @@ public sealed record PagingWorkload
     /// </summary>
     public bool AwaitsCleanup { get; init; }
 
+    /// <summary>Whether the first client works on <see cref="CollectionKind.PendingEntries"/>.</summary>
+    public bool HasConsumerGroup { get; init; }
+
     /// <summary>
     /// Lowers a run's limits so that even small collections are paged. Each replica decides independently when to page
     /// a collection.

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Torc.Base;
+using Torc.Commands;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Ledgers;
@@ -78,7 +79,23 @@ public sealed record RunPlan
             settings = Indexes.IndexWorkload.Into(settings, new SeededRandom(seed).Fork("indexes"));
         if (policies)
             settings = Policies.PolicyRuns.Into(settings, seed);
+        if (defect == Defect.None)
+            settings = WithPendingBlocks(settings, new SeededRandom(seed).Fork("pending blocks"));
         return Of(seed, settings, durationMicros) with { Defect = defect };
+    }
+
+    /// <summary>Usually moves the pending entries of even the smallest consumer groups into blocks.</summary>
+    private static RunSettings WithPendingBlocks(RunSettings settings, SeededRandom random)
+    {
+        CommandOptions commands = (CommandOptions?)settings.Node.Families ?? CommandOptions.Default;
+        int inlineMax = random.Chance(0.25) ? commands.InlinePendingMax : random.Below(6);
+        return settings with
+        {
+            Node = settings.Node with { Families = commands with { InlinePendingMax = inlineMax } },
+            Paging = settings.Paging.IsAny
+                ? settings.Paging with { HasConsumerGroup = random.Chance(0.5) }
+                : settings.Paging,
+        };
     }
 
     private static RunSettings WithMixedShardsAndLedger(RunSettings settings, SeededRandom random) => settings with

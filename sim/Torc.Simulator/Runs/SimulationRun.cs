@@ -138,9 +138,11 @@ public sealed class SimulationRun
         _leases = new LeaseClients(settings.LeaseClients, callers, random.Fork("leases"));
         _feeds = settings.Feeds is { } feeds ? new FeedClients(feeds, callers, _machines, random.Fork("feeds")) : null;
         _absence = settings.Absence is { } away ? new(plan, away, callers, random.Fork("churn")) : null;
-        int firstKind = random.Fork("collection kinds").Below(Enum.GetValues<CollectionKind>().Length);
+        const int Kinds = (int)CollectionKind.PendingEntries;
+        int firstKind = random.Fork("collection kinds").Below(Kinds);
         _collections = [.. Enumerable.Range(0, settings.CollectionClients).Select(client => new CollectionClient(
-            client, (CollectionKind)((firstKind + client) % Enum.GetValues<CollectionKind>().Length),
+            client,
+            (CollectionKind)(client == 0 && settings.Paging.HasConsumerGroup ? Kinds : (firstKind + client) % Kinds),
             settings.Paging, callers, random.Fork($"collection {client}")))];
         _transactionChecker = new TransactionChecker((group, since) => TransactionPlan.KeysOf(group).Min(key => IntactUntil(key, since)));
         foreach (int client in plan.Clients.Where(static client => client < RunPlan.FirstTransactionClient))

@@ -108,7 +108,7 @@ internal static class StreamDump
         {
             byte[] name = dump.Text();
             StreamGroup group = ReadGroup(ref dump, type, entries, lastId);
-            hasReleased |= group.ReleasedEntries().Length > 0;
+            hasReleased |= group.ReleasedCount > 0;
             isValid = stream.TryAddGroup(name, group);
         }
         using var producers = new ByteWriter();
@@ -251,7 +251,7 @@ internal static class StreamDump
         WriteId(to, group.LastId);
         DumpWriter.Number(to, unchecked((ulong)group.EntriesRead));
         DumpWriter.Number(to, (ulong)group.PendingCount);
-        foreach (ref readonly PendingEntry pending in group.Pending)
+        foreach (PendingEntry pending in group.PendingFrom(StreamId.Zero))
         {
             WriteRawId(to, pending.Id);
             to.WriteInt64(pending.DeliveredMs);
@@ -265,17 +265,13 @@ internal static class StreamDump
             if (type >= DumpType.StreamWithActivity)
                 to.WriteInt64(group.Consumers[consumer].ActiveMs);
             DumpWriter.Number(to, (ulong)group.Consumers[consumer].Pending);
-            foreach (ref readonly PendingEntry pending in group.Pending)
-            {
-                if (pending.Consumer == consumer)
-                    WriteRawId(to, pending.Id);
-            }
+            foreach (PendingEntry pending in group.PendingFrom(StreamId.Zero, consumer))
+                WriteRawId(to, pending.Id);
         }
         if (type < DumpType.StreamWithReleased)
             return;
-        PendingEntry[] released = group.ReleasedEntries();
-        DumpWriter.Number(to, (ulong)released.Length);
-        foreach (PendingEntry pending in released)
+        DumpWriter.Number(to, (ulong)group.ReleasedCount);
+        foreach (PendingEntry pending in group.ReleasedEntries())
             WriteRawId(to, pending.Id);
     }
 

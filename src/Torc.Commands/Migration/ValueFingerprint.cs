@@ -68,7 +68,7 @@ public static class ValueFingerprint
             using StreamGroup group = groups.Open();
             to.WriteBlob(groups.Name);
             WriteId(to, group.LastId);
-            foreach (ref readonly PendingEntry pending in group.Pending)
+            foreach (PendingEntry pending in group.PendingFrom(StreamId.Zero))
             {
                 WriteId(to, pending.Id);
                 to.WriteBlob(pending.Consumer < 0 ? default : group.NameOf(pending.Consumer));

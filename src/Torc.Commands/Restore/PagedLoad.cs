@@ -1,3 +1,4 @@
+using Torc.Commands.Types;
 using Torc.Core.Maps;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Clients.Plans;
@@ -38,9 +39,9 @@ internal sealed class PagedLoad : CommandPlan
             context.Reply.Error(UnsupportedError);
         else if (!ValueHead.TryRead(context.Arguments[HeadAt], out _head))
             context.Reply.Error(RestoreCommands.InvalidHeaderError);
-        else if (TreeAudit.ReadManifest(context.Arguments[ManifestAt])?.Kind != _head.Kind)
+        else if (TreeAudit.ReadManifest(context.Arguments[ManifestAt]) is not { } row || row.Kind != _head.Kind)
             context.Reply.Error(RestoreCommands.InvalidValueError);
-        else
+        else if (DataTypes.Find(row.Kind)?.CheckClusterLevelOfHeader(context.Call, row.Header, context.Reply) != false)
             AskReplicas(context, map);
         if (context.Outstanding == 0)
             context.Finish();

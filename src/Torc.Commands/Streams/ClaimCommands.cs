@@ -103,7 +103,7 @@ internal static class ClaimCommands
                 group.LastId = options.LastId;
                 isChanged = true;
             }
-            int before = group.PendingCount;
+            long before = group.PendingCount;
             List<StreamId> claimed = Claim(arguments, stream, group, consumer, options, nowMs);
             bool replyFits = TryAnswer(context, stream, claimed, options.IdsOnly, context.Reply.Length);
             if (replyFits && (isChanged || claimed.Count > 0 || group.PendingCount != before))
@@ -141,17 +141,15 @@ internal static class ClaimCommands
         long deliveredMs = options.DeliveredMs is { } given && given >= 0 && given <= nowMs ? given : nowMs;
         foreach (StreamId id in ids)
         {
-            int index = group.FindPending(id);
-            if (!finder.TryFind(id, out _) && !(options.KeepsDeleted && index >= 0))
+            PendingEntry? pending = group.FindPending(id);
+            if (!finder.TryFind(id, out _) && !(options.KeepsDeleted && pending is not null))
             {
-                if (index >= 0)
-                    group.RemovePending(index);
+                group.RemovePending(id);
                 continue;
             }
-            bool isClaimed = index < 0 ? options.Forces : group.Pending[index].IsIdleFor(options.IdleMs, nowMs);
-            if (!isClaimed)
+            if (!(pending?.IsIdleFor(options.IdleMs, nowMs) ?? options.Forces))
                 continue;
-            PendingEntry entry = index < 0 ? new PendingEntry { Deliveries = 1 } : group.Pending[index];
+            PendingEntry entry = pending ?? new PendingEntry { Deliveries = 1 };
             long deliveries = options.IdsOnly ? entry.Deliveries : entry.NextDeliveryCount;
             group.Assign(id, consumer, deliveredMs, options.Deliveries >= 0 ? options.Deliveries : deliveries);
             group.Consumers[consumer].ActiveMs = nowMs;
@@ -253,15 +251,15 @@ internal static class ClaimCommands
         List<StreamId> claimed, List<StreamId> deleted)
     {
         var finder = new StreamFinder(stream);
-        Span<PendingEntry> pending = group.Pending;
-        int index = group.PendingLowerBound(options.From);
-        for (long attempts = options.Count * ScanFactor; attempts > 0 && claimed.Count + deleted.Count < options.Count && index < pending.Length; attempts--, index++)
+        long attempts = options.Count * ScanFactor;
+        foreach (PendingEntry entry in group.PendingFrom(options.From))
         {
-            ref PendingEntry entry = ref pending[index];
+            if (attempts-- == 0 || claimed.Count + deleted.Count == options.Count)
+                return entry.Id;
             if (!finder.TryFind(entry.Id, out _))
             {
                 deleted.Add(entry.Id);
-                group.RemovePending(index);
+                group.RemovePending(entry.Id);
                 continue;
             }
             if (!entry.IsIdleFor(options.IdleMs, nowMs))
@@ -270,6 +268,6 @@ internal static class ClaimCommands
             group.Consumers[consumer].ActiveMs = nowMs;
             claimed.Add(entry.Id);
         }
-        return index < pending.Length ? pending[index].Id : StreamId.Zero;
+        return StreamId.Zero;
     }
 }

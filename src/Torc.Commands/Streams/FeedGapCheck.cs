@@ -122,17 +122,11 @@ internal readonly struct FeedGapCheck
     /// </summary>
     public bool RefusesTrimmedPending(StreamGroup group, StreamId from, StreamId to, in StreamView stream, int? owner = null)
     {
-        foreach (ref readonly PendingEntry entry in _feed is null ? [] : group.Pending[group.PendingLowerBound(from)..])
-        {
-            if (entry.Id > stream.MaxDeletedId || entry.Id > to)
-                return false;
-            if (owner is not null && entry.Consumer != owner)
-                continue;
-            return Refuse(
-                $"FEEDGAP '{Key}' no longer has the pending entry {entry.Id}; resynchronize your copy of the keys, "
-                + $"and XACK the entries up to {stream.MaxDeletedId} that XPENDING lists");
-        }
-        return false;
+        if (_feed is null || from > stream.MaxDeletedId || group.FindPendingFrom(from, owner) is not { } entry)
+            return false;
+        return entry.Id <= stream.MaxDeletedId && entry.Id <= to && Refuse(
+            $"FEEDGAP '{Key}' no longer has the pending entry {entry.Id}; resynchronize your copy of the keys, "
+            + $"and XACK the entries up to {stream.MaxDeletedId} that XPENDING lists");
     }
 
     private bool RefusesBrokenFeed() => _feed?.FaultError is { } error && Refuse(error);

@@ -35,7 +35,7 @@ internal static class FullStreamReply
             InfoCommands.WriteProgress(reply, group, progress, request);
             InfoCommands.WriteField(reply, "pel-count"u8, group.PendingCount);
             if (hasRedis8Fields)
-                InfoCommands.WriteField(reply, "nacked-count"u8, group.ReleasedEntries().Length);
+                InfoCommands.WriteField(reply, "nacked-count"u8, group.ReleasedCount);
             Pending(reply, group, consumer: -1, countMax);
             Consumers(reply, group, countMax, protocol);
         }
@@ -64,15 +64,11 @@ internal static class FullStreamReply
     private static void Pending(ByteWriter reply, StreamGroup group, int consumer, int countMax)
     {
         bool allConsumers = consumer < 0;
-        int left = Math.Min(allConsumers ? group.PendingCount : group.Consumers[consumer].Pending, countMax);
+        int count = (int)Math.Min(allConsumers ? group.PendingCount : group.Consumers[consumer].Pending, countMax);
         reply.Bulk("pending"u8);
-        reply.ArrayHeader(left);
-        for (int index = 0; left > 0; index++)
+        reply.ArrayHeader(count);
+        foreach (PendingEntry entry in group.PendingFrom(StreamId.Zero, allConsumers ? null : consumer).Take(count))
         {
-            PendingEntry entry = group.Pending[index];
-            if (!allConsumers && entry.Consumer != consumer)
-                continue;
-            left--;
             reply.ArrayHeader(allConsumers ? 4 : 3);
             reply.Id(entry.Id);
             if (allConsumers)

@@ -19,6 +19,12 @@ internal static class GroupAccess
     /// <summary>The maximum length of a name that is quoted in an error.</summary>
     private const int ShownBytesMax = 1024;
 
+    /// <summary>How many of the entries that were already inline one command moves into blocks.</summary>
+    private const int BacklogStepEntries = 16_384;
+
+    /// <summary>Twice the most bytes that an entry takes in blocks, because an edit may fill half a record.</summary>
+    private const int RecordBytesPerMovedEntry = 256;
+
     /// <summary>Opens a group by name. Returns null if it does not exist.</summary>
     public static StreamGroup? Find(in StreamView stream, ReadOnlySpan<byte> name)
     {
@@ -46,10 +52,20 @@ internal static class GroupAccess
     }
 
     /// <summary>Stores a group in the stream, or deletes the named group if <paramref name="group"/> is null.</summary>
-    public static void Store(ref WriteContext context, scoped in StreamView stream, scoped ReadOnlySpan<byte> name, StreamGroup? group)
+    public static void Store(
+        ref WriteContext context, scoped in StreamView stream, scoped ReadOnlySpan<byte> name, StreamGroup? group,
+        ByteWriter? producers = null)
     {
-        var edit = new StreamEdit(stream);
+        var edit = new StreamEdit(stream) { Producers = producers };
         edit.SetGroup(name, group);
+        // A group that nobody writes to any more would keep its long inline list, which slows down the other groups.
+        bool mayMoveOther = context.MayWritePendingBlocks && (group is null || !MoveToBlocks(context, group))
+            && !context.IsInTransaction;
+        StreamGroups others = stream.GroupList;
+        int inlineMax = context.Options.Commands.InlinePendingMax;
+        using StreamGroup? other = mayMoveOther && MoveToLongList(ref others, name, inlineMax) ? others.Open() : null;
+        if (other is not null && MoveToBlocks(context, other))
+            edit.SetGroup(others.Name, other);
         context.Store(edit);
     }
 
@@ -62,4 +78,22 @@ internal static class GroupAccess
 
     /// <summary>Converts a client's argument to text for an error message, truncating it if it is very long.</summary>
     public static string DisplayText(ReadOnlySpan<byte> word) => word[..Math.Min(word.Length, ShownBytesMax)].Text();
+
+    private static bool MoveToBlocks(scoped in WriteContext context, StreamGroup group)
+    {
+        int inlineMax = context.Options.Commands.InlinePendingMax;
+        // All commands of a transaction share one edit, so each of them moves little.
+        int backlogMax = context.IsInTransaction ? inlineMax + 1 : BacklogStepEntries;
+        return group.MoveToBlocks(inlineMax, backlogMax, context.ValueBytesMax / RecordBytesPerMovedEntry);
+    }
+
+    private static bool MoveToLongList(ref StreamGroups groups, scoped ReadOnlySpan<byte> except, int inlineMax)
+    {
+        while (groups.MoveNext())
+        {
+            if (!groups.Name.SequenceEqual(except) && groups.HasInlinePendingAbove(inlineMax))
+                return true;
+        }
+        return false;
+    }
 }

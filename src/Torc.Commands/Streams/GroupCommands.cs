@@ -199,7 +199,8 @@ internal static class GroupCommands
     {
         if (FindGroup(ref context, out StreamView stream) is not { } group)
             return;
-        int consumer = group.FindConsumer(context.Arguments[IdOrConsumerAt]), pending = 0;
+        int consumer = group.FindConsumer(context.Arguments[IdOrConsumerAt]);
+        long pending = 0;
         if (consumer >= 0)
         {
             pending = group.Consumers[consumer].Pending;

@@ -122,18 +122,14 @@ internal static class GroupReading
     private static PendingEntry[] FindIdle(
         in StreamView stream, StreamGroup group, long idleMs, int countMax, long nowMs)
     {
-        var candidates = new PriorityQueue<PendingEntry, (long DeliveredMs, long ReleaseOrder, StreamId Id)>();
-        foreach (ref readonly PendingEntry entry in group.Pending)
-        {
-            if (entry.IsIdleFor(idleMs, nowMs))
-                candidates.Enqueue(entry, (entry.IsReleased ? -1 : entry.DeliveredMs, entry.ReleaseOrder, entry.Id));
-        }
         var finder = new StreamFinder(stream);
         List<PendingEntry> found = [];
-        while (found.Count < countMax && candidates.TryDequeue(out PendingEntry next, out _))
+        foreach (PendingEntry entry in group.IdleEntries(idleMs, nowMs))
         {
-            if (finder.TryFind(next.Id, out _))
-                found.Add(next);
+            if (found.Count == countMax)
+                break;
+            if (finder.TryFind(entry.Id, out _))
+                found.Add(entry);
         }
         return [.. found];
     }
@@ -144,7 +140,7 @@ internal static class GroupReading
     /// </summary>
     private static void MakeRoom(StreamGroup group, StreamEntries entries, int count)
     {
-        if (group.PendingLowerBound(group.LastId.Next) == group.Pending.Length)
+        if (group.CanAppendAfter(group.LastId))
             return;
         StreamId[] ids = new StreamId[count];
         for (int i = 0; i < count && entries.MoveNext(); i++)
@@ -162,24 +158,17 @@ internal static class GroupReading
     {
         int start = reply.Length;
         ReadCommands.BeginAnswer(request, reply, options);
-        Span<PendingEntry> pending = group.Pending[group.PendingLowerBound(after.Next)..];
-        int countMax = StreamReplies.LimitOf(options.Count), count = 0;
-        for (int index = 0; index < pending.Length && count < countMax; index++)
-            count += pending[index].Consumer == consumer ? 1 : 0;
-        reply.ArrayHeader(count);
+        IEnumerable<PendingEntry> history =
+            group.PendingFrom(after.Next, consumer).Take(StreamReplies.LimitOf(options.Count));
+        reply.ArrayHeader(history.Count());
         var finder = new StreamFinder(stream);
         bool isChanged = false;
-        for (int index = 0; count > 0; index++)
+        foreach (PendingEntry entry in history)
         {
-            ref PendingEntry entry = ref pending[index];
-            if (entry.Consumer != consumer)
-                continue;
-            count--;
             if (finder.TryFind(entry.Id, out StreamEntries found))
             {
                 reply.Entry(found.Id, found.Fields);
-                entry.DeliveredMs = nowMs;
-                entry.Deliveries = entry.NextDeliveryCount;
+                group.Assign(entry.Id, consumer, nowMs, entry.NextDeliveryCount);
                 isChanged = true;
                 if (ReplyLimit.FailIfExceeded(reply, start))
                     return null;

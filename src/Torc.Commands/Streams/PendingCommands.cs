@@ -1,3 +1,4 @@
+using Torc.Commands.Collections;
 using Torc.Core.Rows.Streams;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -38,14 +39,9 @@ internal static class PendingCommands
         }
         if (StreamIdText.AreIds(arguments, 3, context.Reply))
         {
-            int before = group.PendingCount;
+            int acknowledged = 0;
             for (int i = 3; i < arguments.Count; i++)
-            {
-                int index = group.FindPending(StreamIdText.Parse(arguments[i]));
-                if (index >= 0)
-                    group.RemovePending(index);
-            }
-            int acknowledged = before - group.PendingCount;
+                acknowledged += group.RemovePending(StreamIdText.Parse(arguments[i])) ? 1 : 0;
             if (acknowledged > 0)
                 GroupAccess.Store(ref context, stream, arguments[2], group);
             context.Reply.Integer(acknowledged);
@@ -113,8 +109,8 @@ internal static class PendingCommands
             context.Reply.NullArray(context.Request.Protocol);
             return;
         }
-        context.Reply.Id(group.Pending[0].Id);
-        context.Reply.Id(group.Pending[^1].Id);
+        context.Reply.Id(group.FirstPending!.Value.Id);
+        context.Reply.Id(group.LastPending!.Value.Id);
         int consumersWithPending = 0;
         foreach (ref readonly StreamConsumer consumer in group.Consumers)
             consumersWithPending += consumer.Pending > 0 ? 1 : 0;
@@ -131,25 +127,24 @@ internal static class PendingCommands
 
     private static void AnswerRange(in ReadContext context, StreamGroup group, in Options options)
     {
-        int consumer = options.ConsumerAt == 0 ? -1 : group.FindConsumer(context.Arguments[options.ConsumerAt]);
-        bool filtersByConsumer = options.ConsumerAt > 0;
-        var found = new List<int>();
-        Span<PendingEntry> pending = group.Pending;
-        for (int index = group.PendingLowerBound(options.From); index < pending.Length && pending[index].Id <= options.To && found.Count < options.Count; index++)
-        {
-            bool isWanted = (!filtersByConsumer || pending[index].Consumer == consumer)
-                && pending[index].IsIdleFor(options.IdleMs, context.Now.WallMs);
-            if (isWanted)
-                found.Add(index);
-        }
-        context.Reply.ArrayHeader(found.Count);
-        foreach (int index in found)
+        int? consumer = options.ConsumerAt == 0 ? null : group.FindConsumer(context.Arguments[options.ConsumerAt]);
+        StreamId to = options.To;
+        long idleMs = options.IdleMs, nowMs = context.Now.WallMs;
+        IEnumerable<PendingEntry> found = (consumer < 0 ? [] : group.PendingFrom(options.From, consumer))
+            .TakeWhile(entry => entry.Id <= to)
+            .Where(entry => entry.IsIdleFor(idleMs, nowMs))
+            .Take((int)Math.Min(options.Count, int.MaxValue));
+        int start = context.Reply.Length, count = found.Count();
+        context.Reply.ArrayHeader(count);
+        foreach (PendingEntry entry in found.Take(count))
         {
             context.Reply.ArrayHeader(4);
-            context.Reply.Id(pending[index].Id);
-            context.Reply.Bulk(group.OwnerOf(pending[index]));
-            context.Reply.Integer(pending[index].IdleMs(context.Now.WallMs));
-            context.Reply.Integer(pending[index].Deliveries);
+            context.Reply.Id(entry.Id);
+            context.Reply.Bulk(group.OwnerOf(entry));
+            context.Reply.Integer(entry.IdleMs(nowMs));
+            context.Reply.Integer(entry.Deliveries);
+            if (ReplyLimit.FailIfExceeded(context.Reply, start))
+                return;
         }
     }
 }

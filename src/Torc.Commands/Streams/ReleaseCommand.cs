@@ -100,10 +100,10 @@ internal static class ReleaseCommand
         int released = 0;
         foreach (StreamId id in ids)
         {
-            int index = group.FindPending(id);
-            if (index < 0 && !(options.Forces && finder.TryFind(id, out _)))
+            PendingEntry? pending = group.FindPending(id);
+            if (pending is null && !(options.Forces && finder.TryFind(id, out _)))
                 continue;
-            long deliveries = index < 0 ? 0 : group.Pending[index].Deliveries;
+            long deliveries = pending?.Deliveries ?? 0;
             group.Release(id, options.Deliveries ?? (options.IsSilent ? Math.Max(deliveries - 1, 0) : deliveries));
             released++;
         }
@@ -119,8 +119,6 @@ internal static class ReleaseCommand
         using ByteWriter section = ByteWriter.Small();
         context.Options.Commands.StreamIdempotency.Write(section);
         bool hasSection = stream.Producers(context.Now.WallMs).IsStored;
-        var edit = new StreamEdit(stream) { Producers = hasSection ? null : section };
-        edit.SetGroup(context.Arguments[GroupAt], group);
-        context.Store(edit);
+        GroupAccess.Store(ref context, stream, context.Arguments[GroupAt], group, hasSection ? null : section);
     }
 }

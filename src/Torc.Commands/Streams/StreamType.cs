@@ -1,5 +1,6 @@
 using Torc.Commands.Dumps;
 using Torc.Commands.Types;
+using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Streams;
 using Torc.Node.Replication.Contracts;
@@ -33,9 +34,20 @@ internal sealed class StreamType() : DataType(RowKind.Stream, "stream")
     public override bool TryLoad(ref DumpReader dump, DumpType type, ByteWriter value) =>
         StreamDump.TryRead(ref dump, type, value);
 
+    public override bool CheckClusterLevelOfHeader(Request request, ReadOnlySpan<byte> header, ByteWriter reply)
+    {
+        if (request.Session?.View.Map is not { Level: < ClusterLevel.PendingBlocks } map
+            || !new StreamHeader(header).HasPendingBlocks)
+            return true;
+        reply.LimitError("ERR restoring a stream with many pending entries requires cluster level "
+            + $"{ClusterLevel.PendingBlocks}, but the cluster is at level {map.Level}; upgrade all nodes or raise "
+            + "cluster-level-max");
+        return false;
+    }
+
     public override bool CheckClusterLevel(Request request, ReadOnlySpan<byte> value, ByteWriter reply) =>
-        !new StreamView(value).UsesRedis8Format()
-        || Redis8Options.CheckClusterLevel(request, "restoring a stream that has used XNACK or idempotency", reply);
+        CheckClusterLevelOfHeader(request, value, reply) && (!new StreamView(value).UsesRedis8Format()
+        || Redis8Options.CheckClusterLevel(request, "restoring a stream that has used XNACK or idempotency", reply));
 
     public override bool CheckClusterLevelOfDump(Request request, ReadOnlySpan<byte> payload, ByteWriter reply) =>
         (DumpType)payload[0] is not (DumpType.StreamWithProducers or DumpType.StreamWithReleased)

@@ -44,6 +44,9 @@ internal abstract class DataType(RowKind kind, string name)
     /// <summary>Checks that every node can read a stored value, before a restore. Writes an error if not.</summary>
     public virtual bool CheckClusterLevel(Request request, ReadOnlySpan<byte> value, ByteWriter reply) => true;
 
+    /// <summary>Like <see cref="CheckClusterLevel"/>, for a paged value, of which only the header is at hand.</summary>
+    public virtual bool CheckClusterLevelOfHeader(Request request, ReadOnlySpan<byte> header, ByteWriter reply) => true;
+
     /// <summary>Checks that every node can load a payload of RESTORE. Writes an error if not.</summary>
     public virtual bool CheckClusterLevelOfDump(Request request, ReadOnlySpan<byte> payload, ByteWriter reply) => true;
 

@@ -155,12 +155,12 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
 
     /// <summary>
     /// Rebuilds the blocks that an edit touches. A change of a block always begins at its start, because its length is
-    /// there. The last replacement may run on into the consumer groups, which are cut off again.
+    /// there. The last replacement may run on into the pending blocks or the groups, which are cut off again.
     /// </summary>
     private void CompareBlocks(LargeEdit edit)
     {
         var content = (BlockContent)edit.Row.Content;
-        var blocks = new StreamBlocks(content, new StreamHeader(edit.Row.Header).BlocksLength);
+        var blocks = new StreamBlocks(content, new StreamHeader(edit.Row.Header).EntriesLength);
         using ByteWriter before = new(), after = new();
         long copied = 0, blockEnd = 0;
         int position = 0;
@@ -181,7 +181,7 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
         }
         Copy(content, copied, blockEnd, after);
         // The edit's summary is the new row without its content, and includes the stream's new header.
-        long gained = new StreamHeader(LargeRow.HeaderIn(edit.Summary)).BlocksLength - blocks.Length;
+        long gained = new StreamHeader(LargeRow.HeaderIn(edit.Summary)).EntriesLength - blocks.Length;
         after.Truncate((int)(before.Length + gained));
         CompareEntries(new StreamBlocks(before.Written), new StreamBlocks(after.Written));
     }

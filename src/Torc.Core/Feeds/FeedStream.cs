@@ -35,7 +35,7 @@ public static class FeedStream
     /// <summary>Whether retention has removed entries that a group has not read, or not acknowledged.</summary>
     public static bool HasLostEntries(StreamGroup group, FeedDefinition feed, in StreamView stream) =>
         HasGapAfter(group.LastId, feed, stream)
-        || (group.PendingCount > 0 && group.Pending[0].Id <= stream.MaxDeletedId);
+        || group.FirstPending?.Id <= stream.MaxDeletedId;
 
     /// <summary>The last ID of a new stream. No entry has it.</summary>
     public static StreamId OriginOf(FeedDefinition feed) => new((ulong)feed.StartMs, 0);
@@ -74,7 +74,8 @@ public static class FeedStream
         patch.Splice(keptOffset, length - keptOffset).Write(blocks);
         var header = new StreamHeader
         {
-            BlocksLength = keptOffset + blocks.Length,
+            BlocksLength = keptOffset + blocks.Length + stream.PendingLength,
+            PendingLength = stream.PendingLength,
             LastBlockOffset = keptOffset + lastBlock,
             Count = stream.Count + added,
             EntriesAdded = stream.EntriesAdded + added,

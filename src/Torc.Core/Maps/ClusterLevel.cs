@@ -276,6 +276,9 @@ public static class ClusterLevel
     /// <summary>From this level on a cache invalidation identifies its change and the client that made it.</summary>
     public const byte ChangeAuthors = 10;
 
+    /// <summary>From this level on a consumer group with many pending entries keeps them in indexed blocks.</summary>
+    public const byte PendingBlocks = 10;
+
     /// <summary>From this level on an FCALL can run at the home of its keys.</summary>
     public const byte FunctionsAtHomes = 10;
 

@@ -87,15 +87,29 @@ public static class PackedCheck
     {
         StreamId last = StreamId.Zero;
         int count = 0;
-        long lastBlock = 0;
-        for (long start = 0; start < stream.Blocks.Length;)
+        long lastBlock = 0, start = 0;
+        while (start < stream.Blocks.Length)
         {
             StreamBlock block = stream.Blocks.At(start);
             if (!IsValidBlock(block, ref last))
                 return false;
             (count, lastBlock, start) = (count + block.Count, start, block.End);
         }
-        return count == stream.Count && lastBlock == stream.LastBlockOffset && last <= stream.LastId && AreValidGroups(stream.GroupList);
+        return count == stream.Count && lastBlock == stream.LastBlockOffset && start == stream.Blocks.Length
+            && last <= stream.LastId && AreValidGroups(stream);
+    }
+
+    private static bool AreValidGroups(in StreamView stream)
+    {
+        var audit = new PendingAudit(stream.Groups.Length);
+        for (long start = stream.Blocks.Length; start < stream.Blocks.Length + stream.PendingLength;)
+        {
+            StreamBlock block = stream.Blocks.At(start);
+            if (!audit.TryAccept(block))
+                return false;
+            start = block.End;
+        }
+        return audit.TryEnd(stream.GroupList);
     }
 
     /// <param name="block">The stream block to validate.</param>
@@ -114,22 +128,5 @@ public static class PackedCheck
                 fields.MoveNext();
         }
         return count > 0 && count == block.Count;
-    }
-
-    internal static bool AreValidGroups(StreamGroups groups)
-    {
-        for (ReadOnlySpan<byte> previous = default; groups.MoveNext(); previous = groups.Name)
-        {
-            if (groups.Remaining < groups.Count - 1 && previous.SequenceCompareTo(groups.Name) >= 0)
-                return false;
-            using StreamGroup group = groups.Open();
-            for (int next = 1; next < group.Pending.Length; next++)
-            {
-                if (group.Pending[next].Id <= group.Pending[next - 1].Id)
-                    return false;
-            }
-        }
-        // The groups may be followed by the producers' records for idempotent XADD.
-        return new StreamProducers(groups.ProducerSection(), nowMs: 0).IsValid();
     }
 }

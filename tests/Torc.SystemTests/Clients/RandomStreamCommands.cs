@@ -10,12 +10,15 @@ namespace Torc.SystemTests.Clients;
 internal sealed class RandomStreamCommands(int seed)
 {
     private const string LongMs = "1000000";
+    private const int BacklogEntries = 700;
     private static readonly string[] Consumers = ["one", "two", "three"];
     private static readonly string[] Fields = ["a", "b", "temperature", ""];
 
     private readonly Random _random = new(seed);
     private readonly Queue<string[]> _following = new();
     private int _ms = 1;
+    private int _recentMs = 12, _sequences = 5; // the ranges from which IDs of existing entries are drawn
+    private int _untilBacklog;
 
     public string[] Next()
     {
@@ -31,6 +34,28 @@ internal sealed class RandomStreamCommands(int seed)
             8 => Pending(Key()),
             _ => Any(Key()),
         };
+    }
+
+    /// <summary>Like <see cref="Next"/>, but keeps hundreds of entries pending, which Torc stores in blocks.</summary>
+    public string[] NextWithBacklog()
+    {
+        _recentMs = BacklogEntries / 2;
+        _sequences = 2;
+        if (_following.Count > 0)
+            return _following.Dequeue();
+        if (_untilBacklog-- > 0)
+            return _random.Next(20) switch { 0 => Next(), < 6 => ReadGroup(), _ => Pending(Key()) };
+        _untilBacklog = BacklogEntries;
+        string key = Key(), group = GroupName();
+        foreach (string name in Consumers)
+            _following.Enqueue(["XGROUP", "CREATECONSUMER", key, group, name]);
+        for (int added = 0; added < BacklogEntries; added++)
+        {
+            _following.Enqueue(["XADD", key, $"{_ms += 1 - (added % 2)}-*", "a", "1"]);
+            if (added % 50 == 0)
+                _following.Enqueue(["XREADGROUP", "GROUP", group, Pick(Consumers), "STREAMS", key, ">"]);
+        }
+        return ["XGROUP", "CREATE", key, group, "$", "MKSTREAM"];
     }
 
     private string[] Entry(string key)
@@ -136,7 +161,7 @@ internal sealed class RandomStreamCommands(int seed)
     private string Number(int below) => _random.Next(below).ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Returns an ID at or near a recently added entry.</summary>
-    private string Id() => $"{Math.Max(_ms - _random.Next(12), 0)}-{_random.Next(5)}";
+    private string Id() => $"{Math.Max(_ms - _random.Next(_recentMs), 0)}-{_random.Next(_sequences)}";
 
     private string RangeBound(string unbounded) => _random.Next(3) switch { 0 => unbounded, 1 => "(" + Id(), _ => Id() };
 }

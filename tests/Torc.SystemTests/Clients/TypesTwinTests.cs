@@ -46,6 +46,13 @@ public sealed class TypesTwinTests(SharedCluster shared)
         Compare(protocol, seed, new RandomStreamCommands(seed).Next);
     }
 
+    [SystemFact]
+    public void Random_commands_on_many_pending_entries_match_Redis()
+    {
+        int seed = Random.Shared.Next();
+        Compare(protocol: 2, seed, new RandomStreamCommands(seed).NextWithBacklog);
+    }
+
     [SystemTheory]
     [InlineData(2)]
     [InlineData(3)]

@@ -4,7 +4,7 @@ using Torc.Core.Rows.Streams;
 namespace Torc.Core.Rows.Large;
 
 /// <summary>
-/// A long stream in memory: one <see cref="Page"/> for each block of entries, and a final page for the consumer groups.
+/// A long stream in memory: one <see cref="Page"/> for each block, and a final page for the consumer groups.
 /// </summary>
 /// <remarks>
 /// An edit can replace arbitrary bytes, such as a block's length field and then its end. Pages are therefore realigned
@@ -42,8 +42,6 @@ internal sealed class LargeStream : BlockContent
         }
     }
 
-    public override int BlockCount => _tree.Count - 1;
-
     /// <summary>Computes the <see cref="HashSum"/> of a stream that is stored contiguously.</summary>
     public static ulong HashSumOf(ReadOnlySpan<byte> content, int blocksLength)
     {
@@ -58,19 +56,31 @@ internal sealed class LargeStream : BlockContent
 
     public override ReadOnlySpan<byte> BytesFrom(long offset) => _tree.BytesFrom((int)offset);
 
-    public override long Find(StreamId id)
+    public override int CountBlocksBefore(long offset)
     {
-        Page? found = null;
-        for (int low = 1, high = BlockCount; low < high;)
+        int at = (int)offset;
+        return PageTree.PositionOf(_tree.AtOffset(ref at)).Rank;
+    }
+
+    public override (long Start, long End) BlockAround(long offset)
+    {
+        int at = (int)offset;
+        Page page = _tree.AtOffset(ref at);
+        return (offset - at, offset - at + page.Length);
+    }
+
+    public override long Find(StreamId id, long start, long end)
+    {
+        long found = start;
+        for (long low = start, high = end; low < high;)
         {
-            int middle = (low + high) >>> 1, rank = middle;
-            Page page = _tree.AtRank(ref rank);
-            if (new StreamBlock(page.Packed, 0).FirstId <= id)
-                (low, found) = (middle + 1, page);
+            (long block, long blockEnd) = BlockAround((low + high) / 2);
+            if (new StreamBlock(BytesFrom(block), block).FirstId <= id)
+                (found, low) = (block, blockEnd);
             else
-                high = middle;
+                high = block;
         }
-        return found is null ? 0 : _tree.OffsetOf(found);
+        return found;
     }
 
     public override int Append(ReadOnlySpan<byte> bytes, bool isLast)

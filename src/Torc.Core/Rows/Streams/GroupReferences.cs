@@ -28,11 +28,7 @@ public sealed class GroupReferences : IDisposable
             _groups.Add((groups.Name.ToArray(), group));
             if (policy == ReferencePolicy.OnlyAcknowledged && group.LastId < LastDeletableId)
                 LastDeletableId = group.LastId;
-            if (group.Pending is [PendingEntry oldest, ..] && oldest.Id < FirstReferencedId)
-                FirstReferencedId = oldest.Id;
         }
-        if (LastDeletableId < FirstReferencedId)
-            FirstReferencedId = LastDeletableId.Next;
     }
 
     /// <summary>Whether a group has lost a pending entry.</summary>
@@ -43,8 +39,8 @@ public sealed class GroupReferences : IDisposable
     /// </summary>
     internal StreamId LastDeletableId { get; } = StreamId.Max;
 
-    /// <summary>Entries with lower IDs can be deleted without <see cref="PrepareDeletion"/>.</summary>
-    internal StreamId FirstReferencedId { get; } = StreamId.Max;
+    /// <summary>All groups, in name order.</summary>
+    internal IEnumerable<(byte[] Name, StreamGroup? Group)> Groups => _groups!;
 
     /// <summary>Acknowledges an entry in one group, and returns whether it was pending there.</summary>
     public bool Acknowledge(ReadOnlySpan<byte> groupName, StreamId id)
@@ -64,7 +60,7 @@ public sealed class GroupReferences : IDisposable
         {
             if (_policy == ReferencePolicy.Delete)
                 RemovePending(group, id);
-            else if (_policy == ReferencePolicy.OnlyAcknowledged && group.FindPending(id) >= 0)
+            else if (_policy == ReferencePolicy.OnlyAcknowledged && group.FindPending(id) is not null)
                 return false;
         }
         return id <= LastDeletableId;
@@ -72,25 +68,25 @@ public sealed class GroupReferences : IDisposable
 
     public void Dispose() => _groups.ForEach(static named => named.Group.Dispose());
 
-    internal void Pack(ByteWriter to)
+    /// <summary>
+    /// Returns the lowest ID, from the given one on, that a group refers to. The entries in between can be deleted
+    /// without <see cref="PrepareDeletion"/>.
+    /// </summary>
+    internal StreamId FindReferencedId(StreamId from)
     {
-        to.WriteNumber((ulong)_groups.Count);
-        foreach ((byte[] name, StreamGroup group) in _groups)
+        StreamId first = LastDeletableId == StreamId.Max ? StreamId.Max : LastDeletableId.Next;
+        foreach ((_, StreamGroup group) in _groups)
         {
-            to.WriteLengthPrefixed(name);
-            int length = to.ReserveUInt32();
-            group.Pack(to);
-            to.PatchLength(length);
+            if (group.FindPendingFrom(from) is { } oldest && oldest.Id < first)
+                first = oldest.Id;
         }
+        return first;
     }
 
     private bool RemovePending(StreamGroup group, StreamId id)
     {
-        int index = group.FindPending(id);
-        if (index < 0)
-            return false;
-        group.RemovePending(index);
-        IsChanged = true;
-        return true;
+        bool wasPending = group.RemovePending(id);
+        IsChanged |= wasPending;
+        return wasPending;
     }
 }

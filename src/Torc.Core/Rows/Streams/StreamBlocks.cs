@@ -3,7 +3,8 @@ using Torc.Core.Rows.Large;
 namespace Torc.Core.Rows.Streams;
 
 /// <summary>
-/// The blocks of a stream, stored contiguously or in pages. A block is identified by its byte offset.
+/// The entry blocks of a stream, stored contiguously or in pages. A block is identified by its byte offset. The groups'
+/// pending blocks follow at <see cref="Length"/>.
 /// </summary>
 internal readonly ref struct StreamBlocks
 {
@@ -11,17 +12,22 @@ internal readonly ref struct StreamBlocks
     private readonly List<int>? _starts;
     private readonly BlockContent? _large;
 
-    public StreamBlocks(ReadOnlySpan<byte> packed, List<int>? starts = null)
+    public StreamBlocks(ReadOnlySpan<byte> packed)
+        : this(packed, packed.Length)
+    {
+    }
+
+    public StreamBlocks(ReadOnlySpan<byte> packed, long length, List<int>? starts = null)
     {
         _packed = packed;
-        (_starts, Length) = (starts, packed.Length);
+        (_starts, Length) = (starts, length);
     }
 
     public StreamBlocks(BlockContent large, long length) => (_large, Length) = (large, length);
 
     public long Length { get; }
 
-    public int Count => _large?.BlockCount ?? Indexed._starts!.Count;
+    public int Count => _large?.CountBlocksBefore(Length) ?? Indexed._starts!.Count;
 
     /// <summary>The same blocks with an index of their offsets, for callers that search repeatedly.</summary>
     public StreamBlocks Indexed
@@ -33,7 +39,7 @@ internal readonly ref struct StreamBlocks
             List<int> starts = [];
             for (int start = 0; start < Length; start = (int)At(start).End)
                 starts.Add(start);
-            return new StreamBlocks(_packed, starts);
+            return new StreamBlocks(_packed, Length, starts);
         }
     }
 
@@ -42,10 +48,10 @@ internal readonly ref struct StreamBlocks
     /// <summary>Returns the last block whose first ID is at most the given ID, or else the first block.</summary>
     public long Find(StreamId id)
     {
-        if (id == StreamId.Zero)
+        if (id == StreamId.Zero || Length == 0)
             return 0;
         if (_large is not null)
-            return _large.Find(id);
+            return _large.Find(id, 0, Length);
         if (_starts is null)
             return Walk(id);
         int found = 0;
@@ -67,10 +73,22 @@ internal readonly ref struct StreamBlocks
     /// Returns the length and entry count of leading blocks that can be trimmed without reading them from disk. See
     /// <see cref="BlockContent.MeasurePrefix"/>.
     /// </summary>
-    public (long Length, int Entries) MeasurePrefix(StreamId before, long entriesMax, int allEntries) =>
-        _large is null || Length == 0 ? default : _large.MeasurePrefix(before, entriesMax, allEntries);
+    public (long Length, int Entries) MeasurePrefix(StreamId before, long lastBlock, long entriesMax, int allEntries) =>
+        _large is null || Length == 0 ? default : _large.MeasurePrefix(before, lastBlock, entriesMax, allEntries);
 
-    private int Walk(StreamId id)
+    /// <summary>Points a group at its pending blocks. It gets a copy if the stream is contiguous.</summary>
+    public void OpenPending(PendingBlocks pending, long start, long length)
+    {
+        if (_large is not null)
+            pending.Open(_large, start, length);
+        else if (length <= _packed.Length - start)
+            pending.Open(new LargeStream(_packed.Slice((int)start, (int)length), (int)length), start: 0, length);
+        else
+            throw PackedParts.Malformed();
+    }
+
+    /// <summary>Like <see cref="Find"/>, by visiting each of the contiguous blocks in turn.</summary>
+    public int Walk(StreamId id)
     {
         int found = 0;
         for (int start = 0; start < Length;)

@@ -48,7 +48,7 @@ public sealed class StreamBuilder : IDisposable
     public bool TryAddGroup(ReadOnlySpan<byte> name, StreamGroup group)
     {
         using var packed = new ByteWriter();
-        group.Pack(packed);
+        group.Pack(packed, name);
         group.Dispose();
         return _groups.TryAdd(name.ToArray(), packed.Written.ToArray());
     }
@@ -68,12 +68,8 @@ public sealed class StreamBuilder : IDisposable
         }.Write(to);
         to.Write(_blocks.Written);
         to.WriteNumber((ulong)_groups.Count);
-        foreach ((byte[] name, byte[] group) in _groups)
-        {
-            to.WriteLengthPrefixed(name);
-            to.WriteUInt32((uint)group.Length);
+        foreach (byte[] group in _groups.Values)
             to.Write(group);
-        }
     }
 
     /// <summary>Returns only the blocks, to be appended to another stream, and where the last one begins.</summary>

@@ -18,25 +18,27 @@ public readonly record struct StreamTrim(long? CountMax, StreamId MinId, bool By
 /// </summary>
 public ref struct StreamEdit
 {
-    /// <summary>A run of adjacent entries to remove.</summary>
-    private readonly record struct Gap(long Block, long Start, long End, int Entries);
+    /// <summary>A run of adjacent entries to remove from a block, or a run of whole blocks.</summary>
+    private readonly record struct Gap(long Block, long Start, long End, int Entries)
+    {
+        public bool IsWholeBlocks => Start == Block;
+    }
 
     private readonly StreamBlocks _blocks;
     private readonly ReadOnlySpan<byte> _groups;
-    private readonly long _lastBlock;
+    private readonly long _lastBlock, _pendingLength;
     private long _firstKeptBlock; // the offset of the first block that is not trimmed
     private List<Gap>? _gaps; // in ascending order
     private NewStreamFields? _added;
     private bool _isInLastBlock; // whether the new entry is appended to the existing last block
-    private StreamGroup? _group;
-    private ReadOnlySpan<byte> _groupName;
-    private bool _changesGroup;
+    private List<(byte[] Name, StreamGroup? Group)>? _changedGroups; // in name order
 
     public StreamEdit(in StreamView stream)
     {
         _blocks = stream.Blocks;
         _groups = stream.Groups;
         _lastBlock = stream.LastBlockOffset;
+        _pendingLength = stream.PendingLength;
         Count = stream.Count;
         EntriesAdded = stream.EntriesAdded;
         LastId = stream.LastId;
@@ -81,9 +83,10 @@ public ref struct StreamEdit
     public int Trim(in StreamTrim trim)
     {
         int before = Count;
-        TrimWholeLeaves(trim);
         if (References is not null)
-            return TrimEachEntry(trim, References, before);
+            return TrimEachEntry(trim, References);
+        (_firstKeptBlock, int removed) = MeasureWholeLeaves(trim, StreamId.Max, before, visited: 0);
+        Count -= removed;
         while (Count > (trim.CountMax ?? 0) && (_firstKeptBlock < _blocks.Length || _added is not null))
         {
             StreamBlock block = _firstKeptBlock < _blocks.Length ? _blocks.At(_firstKeptBlock) : default;
@@ -128,26 +131,36 @@ public ref struct StreamEdit
         return _gaps.Count;
     }
 
-    /// <summary>Creates or replaces a consumer group, or deletes it if <paramref name="group"/> is null.</summary>
-    public void SetGroup(ReadOnlySpan<byte> name, StreamGroup? group)
+    /// <summary>
+    /// Creates or replaces a consumer group, or deletes it if <paramref name="group"/> is null. A group with pending
+    /// blocks must have been opened from this stream.
+    /// </summary>
+    public void SetGroup(scoped ReadOnlySpan<byte> name, StreamGroup? group)
     {
-        Check.That(!_changesGroup && References is null);
-        _groupName = name;
-        _group = group;
-        _changesGroup = true;
+        Check.That(References is null);
+        _changedGroups ??= [];
+        int index = 0;
+        while (index < _changedGroups.Count && name.SequenceCompareTo(_changedGroups[index].Name) > 0)
+            index++;
+        _changedGroups.Insert(index, (name.ToArray(), group));
     }
 
     public readonly void WritePatch(ByteWriter to)
     {
         var patch = new PatchWriter(to);
         using ByteWriter scratch = ByteWriter.Small();
-        long last = PatchBlocks(ref patch, scratch), length = _blocks.Length + patch.NetBytesAdded;
-        if (_changesGroup || Producers is not null || References is { IsChanged: true })
+        long last = PatchBlocks(ref patch, scratch), entriesLength = _blocks.Length + patch.NetBytesAdded;
+        List<(byte[] Name, StreamGroup? Group)>? changed =
+            References is { IsChanged: true } ? [.. References.Groups] : _changedGroups;
+        int addedGroups = changed is null ? 0 : PatchPendingBlocks(ref patch, changed);
+        long length = _blocks.Length + _pendingLength + patch.NetBytesAdded;
+        if (changed is not null || Producers is not null)
         {
             scratch.Clear();
             scratch.GetSpan(_groups.Length + (_groups.Length / 16)); // avoids growing through every smaller size
-            PackGroupsAndProducers(scratch);
-            patch.WriteDiff(_blocks.Length, _groups, scratch.Written);
+            PackGroups(scratch, changed ?? [], addedGroups);
+            scratch.Write(Producers is null ? new StreamGroups(_groups).ProducerSection() : Producers.Written);
+            patch.WriteDiff(_blocks.Length + _pendingLength, _groups, scratch.Written);
         }
         else if (_groups.IsEmpty)
         {
@@ -157,6 +170,7 @@ public ref struct StreamEdit
         new StreamHeader
         {
             BlocksLength = length,
+            PendingLength = length - entriesLength,
             LastBlockOffset = last,
             Count = Count,
             EntriesAdded = EntriesAdded,
@@ -176,32 +190,50 @@ public ref struct StreamEdit
     }
 
     /// <summary>
-    /// For a stream that is stored in a B+ tree on disk, removes the leading leaves that the trim covers completely and
-    /// that no group refers to, without reading their blocks. The caller trims the rest.
+    /// For a stream that is stored in a B+ tree on disk, finds the leading leaves in which a trim removes all entries
+    /// that it has not visited yet, without reading them. Returns their length and the number of their entries.
     /// </summary>
-    private void TrimWholeLeaves(in StreamTrim trim)
+    /// <param name="trim">The trim.</param>
+    /// <param name="referenced">The next ID that a group refers to.</param>
+    /// <param name="before">The number of entries before the trim.</param>
+    /// <param name="visited">The number of leading entries that the trim has already removed or kept.</param>
+    private readonly (long Length, int Entries) MeasureWholeLeaves(
+        in StreamTrim trim, StreamId referenced, int before, int visited)
     {
-        long entriesMax = Math.Min(Count - (trim.CountMax ?? 0), trim.RemovedMax > 0 ? trim.RemovedMax : long.MaxValue);
-        if (entriesMax <= 0)
-            return;
-        StreamId before = trim.CountMax is null ? trim.MinId : StreamId.Max;
-        if (References is not null && References.FirstReferencedId < before)
-            before = References.FirstReferencedId;
-        (_firstKeptBlock, int removed) = _blocks.MeasurePrefix(before, entriesMax, _added is null ? Count : Count - 1);
-        Count -= removed;
+        long allowed = trim.RemovedMax > 0 ? trim.RemovedMax - (before - Count) : long.MaxValue;
+        long entriesMax = Math.Min(Count - (trim.CountMax ?? 0), allowed);
+        StreamId end = trim.CountMax is null && trim.MinId < referenced ? trim.MinId : referenced;
+        int stored = _added is null ? before : before - 1;
+        return entriesMax <= 0 ? default : _blocks.MeasurePrefix(end, _lastBlock, visited + entriesMax, stored);
     }
 
     /// <summary>
     /// Trims with DELREF or ACKED. As in Redis, the last block that it visits is the first one that
     /// <see cref="Trim"/> could not remove completely, even if entries had to be skipped.
     /// </summary>
-    private int TrimEachEntry(in StreamTrim trim, GroupReferences references, int before)
+    private int TrimEachEntry(in StreamTrim trim, GroupReferences references)
     {
         _gaps = [];
         bool continues = true;
-        for (long start = _firstKeptBlock; continues && (start < _blocks.Length || _added is not null);)
+        int before = Count, visited = 0;
+        StreamId referenced = StreamId.Zero;
+        for (long start = 0; continues && (start < _blocks.Length || _added is not null);)
         {
             StreamBlock block = start < _blocks.Length ? _blocks.At(start) : default;
+            if (block.FirstId > referenced && Count > trim.CountMax.GetValueOrDefault())
+            {
+                // The leaves up to the next referenced entry are removed without being read.
+                referenced = references.FindReferencedId(block.FirstId);
+                (long end, int entriesToEnd) = MeasureWholeLeaves(trim, referenced, before, visited);
+                if (end > start)
+                {
+                    _gaps.Add(new Gap(start, start, end, entriesToEnd - visited));
+                    Count -= entriesToEnd - visited;
+                    visited = entriesToEnd;
+                    start = end;
+                    continue;
+                }
+            }
             bool hasAdded = _added is not null && start == (_isInLastBlock ? _lastBlock : _blocks.Length);
             int count = block.Count + (hasAdded ? 1 : 0);
             bool isOverLimit = trim.RemovedMax > 0 && before - Count + count > trim.RemovedMax;
@@ -224,6 +256,7 @@ public ref struct StreamEdit
                 _added = null;
                 Count--;
             }
+            visited += block.Count;
             start = block.End;
         }
         return before - Count;
@@ -262,12 +295,16 @@ public ref struct StreamEdit
             long gained = patch.NetBytesAdded;
             while (within < gaps.Length && gaps[within].Block == block.Start)
                 within++;
-            if (TryPatchBlock(ref patch, block, gaps[..within], grows && block.Start == _lastBlock ? _added : null, scratch))
+            bool isWhole = gaps is [{ IsWholeBlocks: true }, ..];
+            if (isWhole)
+                patch.Splice(block.Start, gaps[0].End - block.Start);
+            NewStreamFields? added = grows && block.Start == _lastBlock ? _added : null;
+            if (!isWhole && TryPatchBlock(ref patch, block, gaps[..within], added, scratch))
                 last = block.Start + gained;
             else if (at < block.Start)
                 last = _blocks.PreviousBlock(block.Start) + gained;
+            at = isWhole ? gaps[0].End : block.End;
             gaps = gaps[within..];
-            at = block.End;
         }
         if (_added is null || grows)
             return at < _blocks.Length ? _lastBlock + patch.NetBytesAdded : last;
@@ -320,42 +357,37 @@ public ref struct StreamEdit
         to.WriteLengthPrefixed(added.Values);
     }
 
-    private readonly void PackGroupsAndProducers(ByteWriter to)
+    /// <returns>The net number of groups that the changes add.</returns>
+    private readonly int PatchPendingBlocks(ref PatchWriter patch, List<(byte[] Name, StreamGroup? Group)> changed)
     {
-        if (_changesGroup)
+        var groups = new StreamGroups(_groups, _blocks);
+        int added = 0;
+        foreach ((byte[] name, StreamGroup? group) in changed)
         {
-            PackGroups(to);
+            bool exists = groups.MoveTo(name);
+            long length = exists ? groups.PendingLength : 0;
+            long start = groups.PendingStart + groups.PendingLength - length;
+            Check.That(group is null || group.Indexed.Blocks.StoredLength == length);
+            if (group is not null)
+                group.WriteBlocks(ref patch, start);
+            else if (length > 0)
+                patch.Splice(start, length);
+            added += (group is null ? 0 : 1) - (exists ? 1 : 0);
         }
-        else if (References is { IsChanged: true })
-        {
-            References.Pack(to);
-            to.Write(new StreamGroups(_groups).ProducerSection());
-        }
-        else
-        {
-            to.Write(_groups.IsEmpty ? [0] : _groups);
-        }
-        if (Producers is null)
-            return;
-        to.Truncate(to.Length - new StreamGroups(_groups).ProducerSection().Length);
-        to.Write(Producers.Written);
+        return added;
     }
 
-    private readonly void PackGroups(ByteWriter to)
+    private readonly void PackGroups(ByteWriter to, List<(byte[] Name, StreamGroup? Group)> changed, int added)
     {
         var groups = new StreamGroups(_groups);
-        int first = groups.End;
-        bool exists = groups.MoveTo(_groupName);
-        int before = exists ? groups.Start : groups.End;
-        to.WriteNumber((ulong)(groups.Count - (exists ? 1 : 0) + (_group is null ? 0 : 1)));
-        to.Write(_groups[first..before]);
-        if (_group is not null)
+        int copied = groups.End;
+        to.WriteNumber((ulong)(groups.Count + added));
+        foreach ((byte[] name, StreamGroup? group) in changed)
         {
-            to.WriteLengthPrefixed(_groupName);
-            int length = to.ReserveUInt32();
-            _group.Pack(to);
-            to.PatchLength(length);
+            to.Write(_groups[copied..(groups.MoveTo(name) ? groups.Start : groups.End)]);
+            group?.Pack(to, name);
+            copied = groups.End;
         }
-        to.Write(_groups[groups.End..]);
+        to.Write(_groups[copied..^groups.ProducerSection().Length]);
     }
 }

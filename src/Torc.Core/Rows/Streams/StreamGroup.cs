@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Torc.Core.Rows.Large;
 
 namespace Torc.Core.Rows.Streams;
 
@@ -12,7 +13,10 @@ public struct StreamConsumer
     public long ActiveMs { readonly get; set; }
 
     /// <summary>The number of entries that were delivered to the consumer but not acknowledged.</summary>
-    public int Pending { readonly get; set; }
+    public long Pending { readonly get; set; }
+
+    /// <summary>Identifies the consumer in <see cref="IndexedPending"/>. It is positive.</summary>
+    internal ulong Tag { readonly get; set; }
 
     internal int NameStart { readonly get; init; }
 
@@ -43,44 +47,63 @@ public struct PendingEntry
     /// <summary>Orders the released entries of a group, which are redelivered first in, first out.</summary>
     public long ReleaseOrder { readonly get; internal set; }
 
+    internal readonly bool IsVacant => Consumer == Vacant;
+
+    /// <summary>The delivery time, or the release order of a released entry.</summary>
+    internal readonly long StoredTime => IsReleased ? ReleaseOrder : DeliveredMs;
+
+    internal readonly PendingKey TimeKey => PendingKey.ByTime(Id, IsReleased, StoredTime);
+
     /// <summary>The time since the last delivery, or -1 for a released entry.</summary>
     public readonly long IdleMs(long nowMs) => IsReleased ? -1 : Math.Max(nowMs - DeliveredMs, 0);
 
     public readonly bool IsIdleFor(long idleMs, long nowMs) => IsReleased || IdleMs(nowMs) >= idleMs;
+
+    internal static PendingEntry Of(StreamId id, int consumer, long storedTime, long deliveries) => new()
+    {
+        Id = id,
+        Consumer = consumer,
+        DeliveredMs = consumer == Released ? 0 : storedTime,
+        ReleaseOrder = consumer == Released ? storedTime : 0,
+        Deliveries = deliveries,
+    };
 }
 
 /// <summary>
 /// A consumer group, decoded for a command to read or modify. Its packed form is:
 /// <code>
-///  group     last ID | entries read + 1, or 0 if unknown | consumer count | consumers | pending count | pending
+///  group     last ID | entries read + 1, or 0 if unknown | consumer count | consumers | pending count | pending |
+///            totals, if the group has pending blocks
 ///  consumer  length | name | seen ms | active ms + 1, or 0 for never
 ///  pending   ms since the previous ID | sequence number | consumer index | delivered ms | deliveries
+///  totals    last ID that belongs in the blocks | last release order | released entries |
+///            for each consumer: tag minus the previous tag | pending entries
 /// </code>
 /// Pending entries are sorted by ID. An entry that XNACK has released from its consumer stores the consumer count as
 /// its consumer index, and its release order as its delivery time. That requires cluster level (feature version) 7.
 /// </summary>
 /// <remarks>
-/// Consumers and pending entries are addressed by index. The index of a pending entry is stable until another one is
-/// added.
+/// Every command decodes the pending entries that are packed here (<see cref="InlinePending"/>), so from cluster level
+/// 10 on, a write moves all but the newest few into blocks (<see cref="IndexedPending"/>). A group whose consumers keep
+/// up has no blocks, and pays nothing for them. Any call that looks at pending entries may throw a page fault.
 /// </remarks>
 public sealed class StreamGroup : IDisposable
 {
     public const long EntriesReadUnknown = -1;
 
-    private const int KeptItemsMax = 4_096;
+    private const int KeptConsumersMax = 4_096;
     private const int KeptBytesMax = 64 * 1024;
-    private const int PackedEntryBytesMin = 5, HeadroomDivisor = 8;
 
-    /// <summary>
-    /// The pending list of the last large group, kept for reuse. It can take many megabytes, so the reference is weak.
-    /// </summary>
-    [ThreadStatic]
-    private static WeakReference<List<PendingEntry>?>? _sparePending;
+    /// <summary>Keeps the sums of tags and of counts from overflowing when the bytes are untrusted.</summary>
+    private const ulong TotalMax = 1UL << 60;
 
     private readonly ByteWriter _names = new();
     private readonly List<StreamConsumer> _consumers = [];
-    private List<PendingEntry> _pending = [];
     private long _lastReleaseOrder;
+    private int _storedInlineCount;
+    private long _blocksLength; // set by WriteBlocks
+
+    public StreamGroup() => Indexed = new IndexedPending(_consumers);
 
     /// <summary>The ID of the last entry that was delivered to any consumer.</summary>
     public StreamId LastId { get; set; }
@@ -90,14 +113,20 @@ public sealed class StreamGroup : IDisposable
     /// </summary>
     public long EntriesRead { get; set; }
 
-    public int PendingCount { get; private set; }
+    public long PendingCount { get; private set; }
 
-    /// <summary>
-    /// The pending entries, including vacant slots for entries that were just acknowledged or are about to be added.
-    /// </summary>
-    public Span<PendingEntry> Pending => CollectionsMarshal.AsSpan(_pending);
+    /// <summary>The number of pending entries that XNACK has released.</summary>
+    public long ReleasedCount { get; private set; }
+
+    public PendingEntry? FirstPending => FindPendingFrom(StreamId.Zero);
+
+    public PendingEntry? LastPending => Inline.Last ?? (PendingCount > 0 ? Indexed.Last : null);
 
     public Span<StreamConsumer> Consumers => CollectionsMarshal.AsSpan(_consumers);
+
+    internal InlinePending Inline { get; } = new();
+
+    internal IndexedPending Indexed { get; }
 
     /// <summary>Creates an empty group from the pool.</summary>
     public static StreamGroup Create(StreamId lastId, long entriesRead)
@@ -108,56 +137,47 @@ public sealed class StreamGroup : IDisposable
         return group;
     }
 
-    internal static StreamGroup Open(ReadOnlySpan<byte> packed)
+    internal static StreamGroup Open(ReadOnlySpan<byte> packed, bool hasBlocks)
     {
         var parts = new PackedParts(packed);
         StreamGroup group = Create(parts.ReadId(), unchecked((long)parts.ReadNumber() - 1));
         for (int left = parts.ReadCount(); left > 0; left--)
             group.AppendConsumer(parts.ReadBytes(), (long)parts.ReadNumber(), unchecked((long)parts.ReadNumber() - 1));
-        int count = parts.ReadCount();
-        if (count > KeptItemsMax)
-            group._pending = TakeLargeList(Math.Min(count, parts.Rest.Length / PackedEntryBytesMin));
-        ulong ms = 0;
-        for (int left = count; left > 0; left--)
+        group.Inline.Read(ref parts, group._consumers.Count);
+        group._storedInlineCount = group.Inline.Count;
+        if (hasBlocks)
         {
-            unchecked
-            {
-                ms += parts.ReadNumber();
-            }
-            var pending = new PendingEntry
-            {
-                Id = new StreamId(ms, parts.ReadNumber()),
-                Consumer = (int)Math.Min(parts.ReadNumber(), int.MaxValue),
-                DeliveredMs = (long)parts.ReadNumber(),
-                Deliveries = (long)parts.ReadNumber()
-            };
-            if (pending.Consumer > group._consumers.Count)
-                throw PackedParts.Malformed();
-            if (pending.Consumer < group._consumers.Count)
-            {
-                group.Consumers[pending.Consumer].Pending++;
-            }
-            else
-            {
-                pending.Consumer = PendingEntry.Released;
-                pending.ReleaseOrder = pending.DeliveredMs;
-                pending.DeliveredMs = 0;
-                group._lastReleaseOrder = Math.Max(group._lastReleaseOrder, pending.ReleaseOrder);
-            }
-            group._pending.Add(pending);
+            group.ReadTotals(ref parts);
+            return group;
         }
-        group.PendingCount = group._pending.Count;
+        foreach (ref readonly PendingEntry entry in group.Inline.Slots)
+        {
+            group.AddToCounts(entry, 1);
+            group._lastReleaseOrder = Math.Max(group._lastReleaseOrder, entry.ReleaseOrder);
+        }
         return group;
+    }
+
+    internal static bool HasInlinePendingAbove(ReadOnlySpan<byte> packed, int count)
+    {
+        if (packed.Length / InlinePending.PackedEntryBytesMin <= count)
+            return false;
+        var parts = new PackedParts(packed);
+        parts.ReadId();
+        parts.ReadNumber(); // entries read
+        for (int left = parts.ReadCount(); left > 0; left--)
+        {
+            parts.ReadBytes();
+            parts.ReadNumber(); // seen ms
+            parts.ReadNumber(); // active ms
+        }
+        return parts.ReadCount() > count;
     }
 
     public ReadOnlySpan<byte> NameOf(int consumer) => _names.Written.Slice(_consumers[consumer].NameStart, _consumers[consumer].NameLength);
 
     /// <summary>The name of an entry's consumer; empty for a released entry.</summary>
     public ReadOnlySpan<byte> OwnerOf(in PendingEntry entry) => entry.IsReleased ? default : NameOf(entry.Consumer);
-
-    /// <summary>The released entries, in the order of their release.</summary>
-    public PendingEntry[] ReleasedEntries() =>
-        [.. _pending.Where(static entry => entry.IsReleased).OrderBy(static entry => entry.ReleaseOrder)];
 
     /// <summary>Returns the index of a consumer, or -1 if it does not exist.</summary>
     public int FindConsumer(ReadOnlySpan<byte> name)
@@ -179,14 +199,16 @@ public sealed class StreamGroup : IDisposable
     /// <summary>Removes a consumer and its pending entries.</summary>
     public void RemoveConsumer(int consumer)
     {
-        Span<PendingEntry> pending = Pending;
-        for (int index = 0; index < pending.Length; index++)
+        if (Consumers[consumer].Pending == PendingCount)
         {
-            if (pending[index].Consumer == consumer)
-                RemovePending(index);
-            else if (pending[index].Consumer > consumer)
-                pending[index].Consumer--;
+            Inline.Clear();
+            Indexed.Blocks.Clear();
+            PendingCount = 0;
         }
+        foreach (PendingEntry entry in PendingFrom(StreamId.Zero, consumer))
+            RemovePending(entry.Id);
+        foreach (ref PendingEntry entry in Inline.Slots)
+            entry.Consumer -= entry.Consumer > consumer ? 1 : 0;
         _consumers.RemoveAt(consumer);
     }
 
@@ -198,85 +220,109 @@ public sealed class StreamGroup : IDisposable
         return indexes;
     }
 
-    /// <summary>Returns the index of the first pending entry whose ID is at least the given ID.</summary>
-    public int PendingLowerBound(StreamId id)
-    {
-        int from = 0, to = _pending.Count;
-        while (from < to)
-        {
-            int middle = (from + to) >>> 1;
-            if (Pending[middle].Id < id)
-                from = middle + 1;
-            else
-                to = middle;
-        }
-        return from;
-    }
+    public PendingEntry? FindPending(StreamId id) => Indexed.Covers(id) ? Indexed.Find(id) : Inline.Find(id);
 
-    /// <summary>Returns the index of a pending entry, or -1 if the ID is not pending.</summary>
-    public int FindPending(StreamId id)
+    /// <summary>Returns the first pending entry whose ID is at least the given ID, of one consumer or of all.</summary>
+    public PendingEntry? FindPendingFrom(StreamId id, int? consumer = null) =>
+        (Indexed.Covers(id) ? Indexed.FindFrom(id, consumer) : null) ?? Inline.FindFrom(id, consumer);
+
+    /// <summary>
+    /// Returns the pending entries from an ID on, of one consumer or of all. The caller may change the group meanwhile.
+    /// </summary>
+    public IEnumerable<PendingEntry> PendingFrom(StreamId id, int? consumer = null)
     {
-        int index = PendingLowerBound(id);
-        bool hasSlot = index < _pending.Count && Pending[index].Id == id;
-        return hasSlot && Pending[index].Consumer != PendingEntry.Vacant ? index : -1;
+        while (FindPendingFrom(id, consumer) is { } entry)
+        {
+            yield return entry;
+            if (entry.Id == StreamId.Max)
+                break;
+            id = entry.Id.Next;
+        }
     }
 
     /// <summary>
-    /// Sorts the IDs and inserts vacant slots for them in one pass, because inserting them individually would shift the
-    /// list each time.
+    /// Returns the released entries in the order of their release, and then those that have been idle for a given time,
+    /// the longest first. The caller must not change the group meanwhile.
+    /// </summary>
+    public IEnumerable<PendingEntry> IdleEntries(long idleMs, long nowMs)
+    {
+        var inline = new PriorityQueue<PendingEntry, PendingKey>();
+        for (int index = 0; index < Inline.Slots.Length; index++)
+        {
+            if (Inline.Slots[index] is { IsVacant: false } entry && entry.IsIdleFor(idleMs, nowMs))
+                inline.Enqueue(entry, entry.TimeKey);
+        }
+        foreach (PendingEntry entry in PendingCount > Inline.Count ? Indexed.ByTime() : [])
+        {
+            if (!entry.IsIdleFor(idleMs, nowMs))
+                break;
+            while (inline.TryPeek(out _, out PendingKey key) && key < entry.TimeKey)
+                yield return inline.Dequeue();
+            yield return entry;
+        }
+        while (inline.Count > 0)
+            yield return inline.Dequeue();
+    }
+
+    /// <summary>The released entries, in the order of their release.</summary>
+    public IEnumerable<PendingEntry> ReleasedEntries() =>
+        IdleEntries(long.MaxValue, nowMs: 0).TakeWhile(static entry => entry.IsReleased);
+
+    /// <summary>Whether ascending entries after an ID can be assigned without <see cref="ReserveSlots"/>.</summary>
+    public bool CanAppendAfter(StreamId id) => Inline.Slots.IsEmpty || Inline.Slots[^1].Id <= id;
+
+    /// <summary>
+    /// Sorts the IDs and prepares for assigning them, because inserting them individually would shift the inline
+    /// entries each time.
     /// </summary>
     public void ReserveSlots(scoped Span<StreamId> ids)
     {
         ids.Sort();
-        PendingEntry[] before = [.. _pending];
-        _pending.Clear();
-        int index = 0;
-        foreach (StreamId id in ids)
-        {
-            while (index < before.Length && before[index].Id <= id)
-                _pending.Add(before[index++]);
-            if (_pending.Count == 0 || _pending[^1].Id != id)
-                _pending.Add(new PendingEntry { Id = id, Consumer = PendingEntry.Vacant });
-        }
-        _pending.AddRange(before.AsSpan(index));
+        while (!ids.IsEmpty && Indexed.Covers(ids[0]))
+            ids = ids[1..];
+        Inline.ReserveSlots(ids);
     }
 
     /// <summary>Makes an entry pending for a consumer, replacing any previous owner.</summary>
-    /// <returns>The index of the pending entry.</returns>
-    public int Assign(StreamId id, int consumer, long deliveredMs, long deliveries)
-    {
-        int index = PendingLowerBound(id);
-        if (index == _pending.Count || Pending[index].Id != id)
-            _pending.Insert(index, new PendingEntry { Id = id, Consumer = PendingEntry.Vacant });
-        ref PendingEntry pending = ref Pending[index];
-        if (pending.Consumer >= 0)
-            Consumers[pending.Consumer].Pending--;
-        else if (!pending.IsReleased)
-            PendingCount++;
-        if (consumer >= 0)
-            Consumers[consumer].Pending++;
-        pending.Consumer = consumer;
-        pending.DeliveredMs = deliveredMs;
-        pending.Deliveries = deliveries;
-        return index;
-    }
+    public void Assign(StreamId id, int consumer, long deliveredMs, long deliveries) =>
+        Put(PendingEntry.Of(id, consumer, deliveredMs, deliveries));
 
     /// <summary>Makes an entry pending without an owner, after all the entries that were released earlier.</summary>
-    public void Release(StreamId id, long deliveries)
+    public void Release(StreamId id, long deliveries) =>
+        Put(PendingEntry.Of(id, PendingEntry.Released, ++_lastReleaseOrder, deliveries));
+
+    /// <summary>Removes an entry that was acknowledged or deleted, and returns whether it was pending.</summary>
+    public bool RemovePending(StreamId id)
     {
-        int index = Assign(id, PendingEntry.Released, deliveredMs: 0, deliveries);
-        Pending[index].ReleaseOrder = ++_lastReleaseOrder;
+        if ((Indexed.Covers(id) ? Indexed.Remove(id) : Inline.Remove(id)) is not { } removed)
+            return false;
+        AddToCounts(removed, -1);
+        return true;
     }
 
-    /// <summary>Removes a pending entry that was acknowledged or deleted, leaving its slot vacant.</summary>
-    public void RemovePending(int index)
+    /// <summary>
+    /// Moves the oldest inline entries into blocks if there are too many. That requires cluster level 10. A long list
+    /// from a restore or an older version moves over several writes, because the size of an edit is limited.
+    /// </summary>
+    /// <param name="inlineMax">The number of entries that may stay inline. A move leaves half as many.</param>
+    /// <param name="backlogMax">How many entries may move in addition to as many as this command has added.</param>
+    /// <param name="movedMax">How many entries may move in total.</param>
+    /// <returns>Whether there were too many.</returns>
+    public bool MoveToBlocks(int inlineMax, int backlogMax, int movedMax)
     {
-        ref PendingEntry pending = ref Pending[index];
-        Check.That(pending.Consumer != PendingEntry.Vacant);
-        if (!pending.IsReleased)
-            Consumers[pending.Consumer].Pending--;
-        pending.Consumer = PendingEntry.Vacant;
-        PendingCount--;
+        if (Inline.Count <= inlineMax)
+            return false;
+        long wanted = (long)Math.Max(Inline.Count - _storedInlineCount, 0) + backlogMax;
+        int left = (int)Math.Min(Inline.Count - (inlineMax / 2), Math.Min(wanted, movedMax));
+        for (int index = 0; left > 0; index++)
+        {
+            if (Inline.Remove(Inline.Slots[index].Id) is not { } entry)
+                continue;
+            Indexed.LastId = entry.Id;
+            Indexed.Put(entry);
+            left--;
+        }
+        return true;
     }
 
     /// <summary>Releases the group's buffers for reuse.</summary>
@@ -284,17 +330,34 @@ public sealed class StreamGroup : IDisposable
     {
         _names.ClearAndTrim(KeptBytesMax);
         _consumers.Clear();
-        _pending.Clear();
+        Inline.Clear();
+        Indexed.Blocks.Close();
+        Indexed.LastId = null;
         PendingCount = 0;
+        ReleasedCount = 0;
         _lastReleaseOrder = 0;
-        if (_pending.Capacity > KeptItemsMax)
-            (_sparePending ??= new(null)).SetTarget(_pending);
-        else if (_consumers.Capacity <= KeptItemsMax)
+        _storedInlineCount = 0;
+        _blocksLength = 0;
+        if (_consumers.Capacity <= KeptConsumersMax)
             FreeList<StreamGroup>.Return(this);
     }
 
-    internal void Pack(ByteWriter to)
+    /// <summary>Writes the changes to the group's pending blocks, which begin at an offset in the stream.</summary>
+    internal void WriteBlocks(ref PatchWriter patch, long offset) =>
+        _blocksLength = Indexed.Blocks.WritePatch(ref patch, offset);
+
+    /// <summary>Writes the group with its name. If it has blocks, call <see cref="WriteBlocks"/> first.</summary>
+    internal void Pack(ByteWriter to, ReadOnlySpan<byte> name)
     {
+        bool hasBlocks = _blocksLength > 0;
+        Check.That(hasBlocks == PendingCount > Inline.Count);
+        to.WriteLengthPrefixed(name);
+        if (hasBlocks)
+        {
+            to.WriteUInt32(StreamGroups.BlocksMarker);
+            to.WriteNumber((ulong)_blocksLength);
+        }
+        int length = to.ReserveUInt32();
         to.WriteStreamId(LastId);
         to.WriteNumber(unchecked((ulong)(EntriesRead + 1)));
         to.WriteNumber((ulong)_consumers.Count);
@@ -304,33 +367,72 @@ public sealed class StreamGroup : IDisposable
             to.WriteNumber((ulong)_consumers[consumer].SeenMs);
             to.WriteNumber(unchecked((ulong)(_consumers[consumer].ActiveMs + 1)));
         }
-        to.WriteNumber((ulong)PendingCount);
-        ulong ms = 0;
-        foreach (ref readonly PendingEntry pending in Pending)
+        Inline.Write(to, _consumers.Count);
+        if (hasBlocks)
+            WriteTotals(to);
+        to.PatchLength(length);
+    }
+
+    private static ulong AddToTotal(ulong total, ulong number) =>
+        number <= TotalMax - total ? total + number : throw PackedParts.Malformed();
+
+    private void ReadTotals(ref PackedParts parts)
+    {
+        Indexed.LastId = parts.ReadId();
+        _lastReleaseOrder = (long)parts.ReadNumber();
+        ulong tag = 0, total = AddToTotal(0, parts.ReadNumber());
+        ReleasedCount = (long)total;
+        foreach (ref StreamConsumer consumer in Consumers)
         {
-            if (pending.Consumer == PendingEntry.Vacant)
-                continue;
-            to.WriteNumber(pending.Id.Ms - ms);
-            to.WriteNumber(pending.Id.Sequence);
-            to.WriteNumber((ulong)(pending.IsReleased ? _consumers.Count : pending.Consumer));
-            to.WriteNumber((ulong)(pending.IsReleased ? pending.ReleaseOrder : pending.DeliveredMs));
-            to.WriteNumber((ulong)pending.Deliveries);
-            ms = pending.Id.Ms;
+            ulong step = parts.ReadNumber(), pending = parts.ReadNumber();
+            tag = step > 0 ? AddToTotal(tag, step) : throw PackedParts.Malformed();
+            total = AddToTotal(total, pending);
+            consumer.Tag = tag;
+            consumer.Pending = (long)pending;
+        }
+        PendingCount = (long)total;
+    }
+
+    private void WriteTotals(ByteWriter to)
+    {
+        to.WriteStreamId(Indexed.LastId!.Value);
+        to.WriteNumber((ulong)_lastReleaseOrder);
+        to.WriteNumber((ulong)ReleasedCount);
+        ulong tag = 0;
+        foreach (ref readonly StreamConsumer consumer in Consumers)
+        {
+            to.WriteNumber(consumer.Tag - tag);
+            to.WriteNumber((ulong)consumer.Pending);
+            tag = consumer.Tag;
         }
     }
 
-    private static List<PendingEntry> TakeLargeList(int count)
+    private void Put(in PendingEntry entry)
     {
-        if (_sparePending is null || !_sparePending.TryGetTarget(out List<PendingEntry>? spare)
-            || spare.Capacity < count)
-            return new List<PendingEntry>(count + (count / HeadroomDivisor));
-        _sparePending.SetTarget(null);
-        return spare;
+        if ((Indexed.Covers(entry.Id) ? Indexed.Put(entry) : Inline.Put(entry)) is { } replaced)
+            AddToCounts(replaced, -1);
+        AddToCounts(entry, 1);
+    }
+
+    private void AddToCounts(in PendingEntry entry, int change)
+    {
+        PendingCount += change;
+        if (entry.IsReleased)
+            ReleasedCount += change;
+        else
+            Consumers[entry.Consumer].Pending += change;
     }
 
     private void AppendConsumer(ReadOnlySpan<byte> name, long seenMs, long activeMs)
     {
-        _consumers.Add(new StreamConsumer { SeenMs = seenMs, ActiveMs = activeMs, NameStart = _names.Length, NameLength = name.Length });
+        _consumers.Add(new StreamConsumer
+        {
+            SeenMs = seenMs,
+            ActiveMs = activeMs,
+            Tag = _consumers.Count == 0 ? 1 : _consumers[^1].Tag + 1,
+            NameStart = _names.Length,
+            NameLength = name.Length,
+        });
         _names.Write(name);
     }
 }

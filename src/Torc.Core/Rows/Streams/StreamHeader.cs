@@ -8,6 +8,9 @@ public readonly record struct StreamHeader
     /// <summary>The varints after the two leading fields: two counts, and two IDs with two parts each.</summary>
     private const int VarintCount = 6;
 
+    /// <summary>Added to the entry count if the header ends with <see cref="PendingLength"/>.</summary>
+    private const ulong PendingFlag = 1UL << 32;
+
     /// <param name="packed">Bytes that start with a header, or no bytes for a missing key.</param>
     public StreamHeader(ReadOnlySpan<byte> packed)
     {
@@ -21,18 +24,30 @@ public readonly record struct StreamHeader
         EntriesAdded = (long)parts.ReadNumber();
         LastId = parts.ReadId();
         MaxDeletedId = parts.ReadId();
+        if (count >= PendingFlag)
+        {
+            count -= PendingFlag;
+            PendingLength = (long)parts.ReadNumber() is > 0 and long length ? length : throw PackedParts.Malformed();
+        }
         (Count, EncodedLength) = ((int)count, parts.Position);
-        if ((BlocksLength | LastBlockOffset) < 0 || count > (ulong)Math.Min(BlocksLength, int.MaxValue)
-            || LastBlockOffset > Math.Max(BlocksLength - 1, 0))
+        if ((BlocksLength | LastBlockOffset | EntriesLength) < 0 || count > (ulong)Math.Min(EntriesLength, int.MaxValue)
+            || LastBlockOffset > Math.Max(EntriesLength - 1, 0))
             throw PackedParts.Malformed();
     }
 
     /// <summary>The greatest ID that was ever assigned.</summary>
     public StreamId LastId { get; init; }
 
-    internal long BlocksLength { get; init; } // the total bytes of the blocks, each of which is a run of entries
+    /// <summary>Whether a group has pending blocks, which nodes below cluster level 10 cannot read.</summary>
+    public bool HasPendingBlocks => PendingLength > 0;
 
-    internal long LastBlockOffset { get; init; }
+    internal long BlocksLength { get; init; } // the total bytes of the entry blocks and the pending blocks
+
+    internal long PendingLength { get; init; }
+
+    internal long EntriesLength => BlocksLength - PendingLength;
+
+    internal long LastBlockOffset { get; init; } // of the last entry block
 
     public int Count { get; init; }
 
@@ -52,16 +67,19 @@ public readonly record struct StreamHeader
         int numbers = 0;
         foreach (byte part in packed)
             numbers += part < 0x80 ? 1 : 0;
-        return numbers == VarintCount && packed[^1] < 0x80;
+        bool hasPendingLength = Varint.TryRead(ref packed, out ulong count) && count >= PendingFlag;
+        return numbers == VarintCount + (hasPendingLength ? 1 : 0) && packed is [.., < 0x80];
     }
 
     internal void Write(ByteWriter to)
     {
         to.WriteWide(BlocksLength);
         to.WriteWide(LastBlockOffset);
-        to.WriteNumber((ulong)Count);
+        to.WriteNumber((ulong)Count + (HasPendingBlocks ? PendingFlag : 0));
         to.WriteNumber((ulong)EntriesAdded);
         to.WriteStreamId(LastId);
         to.WriteStreamId(MaxDeletedId);
+        if (HasPendingBlocks)
+            to.WriteNumber((ulong)PendingLength);
     }
 }

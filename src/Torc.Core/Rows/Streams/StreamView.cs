@@ -20,6 +20,12 @@ namespace Torc.Core.Rows.Streams;
 /// (<see cref="StreamProducers"/>). The first two numbers are <see cref="WideNumber"/>s, so they are longer in a stream
 /// of 2 GB or more. Numbers that are not marked u32 are LEB128 with up to 64 bits. An empty stream still exists, and
 /// keeps its last ID and its groups.
+/// <para>
+/// From cluster level 10 on, the entry blocks may be followed by pending blocks (<see cref="PendingRecord"/>), in the
+/// order of their groups. They count toward the length of the blocks. The entry count then has bit 32 set, and the
+/// header ends with the length of all pending blocks. A group that has some puts FF FF FF FF and their length after
+/// its name.
+/// </para>
 /// </summary>
 /// <remarks>
 /// Adding an entry changes only the header and the last block, whose offset is stored, so <see cref="StreamEdit"/> does
@@ -36,7 +42,7 @@ public readonly ref struct StreamView
             return;
         _header = new StreamHeader(packed);
         var parts = new PackedParts(packed, _header.EncodedLength);
-        Blocks = new StreamBlocks(parts.Take((int)Math.Min(_header.BlocksLength, int.MaxValue)));
+        Blocks = new StreamBlocks(parts.Take((int)Math.Min(_header.BlocksLength, int.MaxValue)), _header.EntriesLength);
         Groups = parts.Rest.IsEmpty ? throw PackedParts.Malformed() : parts.Rest;
     }
 
@@ -49,7 +55,7 @@ public readonly ref struct StreamView
             return;
         }
         _header = new StreamHeader(large.Header);
-        Blocks = new StreamBlocks(stream, _header.BlocksLength);
+        Blocks = new StreamBlocks(stream, _header.EntriesLength);
         Groups = stream.BytesFrom(_header.BlocksLength);
     }
 
@@ -86,11 +92,16 @@ public readonly ref struct StreamView
 
     public int BlockCount => Blocks.Count;
 
-    public StreamGroups GroupList => new(Groups);
+    public StreamGroups GroupList => new(Groups, Blocks);
+
+    /// <inheritdoc cref="StreamHeader.HasPendingBlocks"/>
+    public bool HasPendingBlocks => _header.HasPendingBlocks;
 
     internal StreamBlocks Blocks { get; }
 
     internal long LastBlockOffset => _header.LastBlockOffset;
+
+    internal long PendingLength => _header.PendingLength;
 
     internal ReadOnlySpan<byte> Groups { get; }
 
@@ -110,7 +121,7 @@ public readonly ref struct StreamView
         for (StreamGroups groups = GroupList; groups.MoveNext();)
         {
             using StreamGroup group = groups.Open();
-            if (group.ReleasedEntries().Length > 0)
+            if (group.ReleasedCount > 0)
                 return true;
         }
         return false;

@@ -4,9 +4,9 @@ using Torc.Core.Rows.Streams;
 namespace Torc.Core.Rows.Trees;
 
 /// <summary>
-/// A stream that is stored in two B+ trees and loaded from disk on demand. Its entry blocks are the elements of the
-/// main tree. Its consumer groups are always in memory, because commands decode them whole, and a checkpoint stores
-/// them in the second (side) tree if they have changed.
+/// A stream that is stored in two B+ trees and loaded from disk on demand. Its entry blocks and pending blocks are
+/// the elements of the main tree. The rest of its consumer groups is always in memory, because commands decode it
+/// whole, and a checkpoint stores it in the second (side) tree if it has changed.
 /// </summary>
 /// <remarks>
 /// A patch is a list of splices that replace arbitrary bytes, so they are first widened to regions of whole blocks. A
@@ -75,6 +75,20 @@ internal sealed class PagedStream : PagedValue
             _groupsBeforeDraft = null;
             _hasChangedGroups = hadChangedGroups;
         });
+    }
+
+    /// <summary>A block takes up to three splices, and a command often changes neighboring blocks.</summary>
+    private protected override long EstimateChangedLeaves(LargeEdit edit)
+    {
+        long leaves = 0, leafEnd = 0;
+        for (int position = 0; edit.TryReadReplacement(ref position, out long offset, out _, out _);)
+        {
+            if (offset < leafEnd)
+                continue;
+            leaves++;
+            leafEnd = offset + (Cache.Shape.SequentialLeafBytesMax / 2);
+        }
+        return leaves;
     }
 
     private protected override bool Prepare(ValuePatch patch)
@@ -210,8 +224,6 @@ internal sealed class PagedStream : PagedValue
 
         public override ulong HashSum => stream.Main.HashSum + StableHash.Hash64(stream._groups!.Packed);
 
-        public override int BlockCount => stream.Main.Count;
-
         public override ReadOnlySpan<byte> BytesFrom(long offset)
         {
             if (offset >= stream.Main.Length)
@@ -220,13 +232,30 @@ internal sealed class PagedStream : PagedValue
             return leaf.Packed[(int)(offset - leaf.Offset)..];
         }
 
-        public override long Find(StreamId id)
+        public override int CountBlocksBefore(long offset)
         {
-            Leaf leaf = stream.Main.Search(TreeLayout.KeyOf(id), default);
-            return leaf.Offset + new StreamBlocks(leaf.Packed).Find(id);
+            if (offset >= stream.Main.Length)
+                return stream.Main.Count;
+            Leaf leaf = stream.Main.AtOffset(offset);
+            return leaf.Rank + new StreamBlocks(leaf.Packed, offset - leaf.Offset).Count;
         }
 
-        public override (long Length, int Entries) MeasurePrefix(StreamId before, long entriesMax, int allEntries) =>
-            stream.Main.MeasurePrefix(before == StreamId.Max ? Length : Find(before), entriesMax, allEntries);
+        public override (long Start, long End) BlockAround(long offset) => stream.BlockAround(offset);
+
+        public override long Find(StreamId id, long start, long end)
+        {
+            Leaf leaf = stream.Main.SearchRange(TreeLayout.KeyOf(id), start, end);
+            int from = (int)Math.Max(start - leaf.Offset, 0), to = (int)Math.Min(end - leaf.Offset, leaf.Packed.Length);
+            return leaf.Offset + from + new StreamBlocks(leaf.Packed[from..], to - from).Walk(id);
+        }
+
+        public override void CheckCollectedMemory(long bytes) => stream.Cache.CheckCollectedMemory(bytes);
+
+        public override (long Length, int Entries) MeasurePrefix(
+            StreamId before, long lastBlock, long entriesMax, int allEntries)
+        {
+            long lengthMax = before == StreamId.Max ? lastBlock : Find(before, 0, lastBlock + 1);
+            return stream.Main.MeasurePrefix(lengthMax, entriesMax, allEntries);
+        }
     }
 }

@@ -112,6 +112,26 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
     }
 
     /// <summary>
+    /// Like <see cref="Search"/>, for the elements that begin in a range of offsets. Only their keys must be in order.
+    /// </summary>
+    public Leaf SearchRange(TreeKey key, long start, long end)
+    {
+        var path = new Path(nodes, ref _root);
+        while (path.Children is { IsEmpty: false } children)
+        {
+            int index = 0;
+            for (long next = path.Offset; index < children.Length - 1; index++)
+            {
+                next += children[index].Length;
+                if (next >= end || (next > start && children[index + 1].Key.Compare(key) > 0))
+                    break;
+            }
+            path.Enter(index);
+        }
+        return path.Leaf;
+    }
+
+    /// <summary>
     /// Returns the length and the stream entry count of the leading whole leaves that fit the limits.
     /// </summary>
     public (long Length, int Entries) MeasurePrefix(long lengthMax, long entriesMax, int allEntries)

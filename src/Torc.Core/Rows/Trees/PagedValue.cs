@@ -65,9 +65,8 @@ public abstract class PagedValue
     /// </summary>
     public bool HasRoomFor(LargeEdit edit)
     {
-        // Each replaced range may copy one leaf, and in a sorted set one leaf in each tree.
-        long splices = Main.Layout.Order == TreeOrder.Score ? 2L * edit.SpliceCount : edit.SpliceCount;
-        long bytes = Math.Min(splices * Main.Layout.LeafBytesMax(Cache.Shape), Main.Length + Side.Length);
+        long leaves = EstimateChangedLeaves(edit);
+        long bytes = Math.Min(leaves * Main.Layout.LeafBytesMax(Cache.Shape), Main.Length + Side.Length);
         return Math.Max(bytes, DraftBytes) <= Cache.CommandBytesMax && !WouldOverflow(edit);
     }
 
@@ -126,6 +125,10 @@ public abstract class PagedValue
     private static bool WouldOverflow(LargeEdit edit) =>
         edit.Length > edit.Row.Length
         && (edit.Row.Kind == RowKind.Stream ? new StreamHeader(edit.Row.Header).Count : edit.Row.Count) >= ElementsMax;
+
+    /// <summary>Each replaced range may copy one leaf, and in a sorted set one leaf in each tree.</summary>
+    private protected virtual long EstimateChangedLeaves(LargeEdit edit) =>
+        Main.Layout.Order == TreeOrder.Score ? 2L * edit.SpliceCount : edit.SpliceCount;
 
     private protected abstract bool Prepare(ValuePatch patch);
 

@@ -5,7 +5,7 @@ using Torc.Core.Rows.Streams;
 namespace Torc.Core.Rows.Trees;
 
 /// <summary>
-/// Validates a stream that is stored in B+ trees, with the rules of <see cref="PackedCheck"/>. The main tree's entry
+/// Validates a stream that is stored in B+ trees, with the rules of <see cref="PackedCheck"/>. The main tree's
 /// blocks are checked one at a time. The consumer groups, from the side tree, are collected in memory and checked
 /// together, so the caller has to limit <see cref="GroupsLengthOf"/>.
 /// </summary>
@@ -14,9 +14,11 @@ public sealed class StreamAudit(LargeRow row) : IContentAudit
     private readonly StreamHeader _header = new(row.Header);
     private readonly long _groupsLength = GroupsLengthOf(row);
     private readonly List<byte> _groups = [];
+    private readonly PendingAudit _pending = new(GroupsLengthOf(row));
     private StreamId _lastId;
     private long _entries;
     private long _lastBlock;
+    private long _entriesLength;
     private long _blocksLength;
 
     /// <summary>The length of the consumer groups according to the stream's metadata.</summary>
@@ -28,22 +30,28 @@ public sealed class StreamAudit(LargeRow row) : IContentAudit
 
     public bool TryEnd() =>
         _entries == _header.Count && _lastBlock == _header.LastBlockOffset && _lastId <= _header.LastId
-        && _groups.Count > 0 && _groups.Count == _groupsLength
-        && PackedCheck.AreValidGroups(new StreamGroups(CollectionsMarshal.AsSpan(_groups)));
+        && _entriesLength == _header.EntriesLength && _groups.Count > 0 && _groups.Count == _groupsLength
+        && _pending.TryEnd(new StreamGroups(CollectionsMarshal.AsSpan(_groups)));
 
     private bool TryAcceptBlocks(ReadOnlySpan<byte> packed)
     {
         while (!packed.IsEmpty)
         {
             var block = new StreamBlock(packed, _blocksLength);
-            if (!PackedCheck.IsValidBlock(block, ref _lastId))
+            if (!(block.Start < _header.EntriesLength ? TryAcceptEntries(block) : _pending.TryAccept(block)))
                 return false;
-            _entries += block.Count;
-            _lastBlock = block.Start;
             _blocksLength = block.End;
             packed = packed[block.Bytes.Length..];
         }
         return true;
+    }
+
+    private bool TryAcceptEntries(in StreamBlock block)
+    {
+        _entries += block.Count;
+        _lastBlock = block.Start;
+        _entriesLength = block.End;
+        return PackedCheck.IsValidBlock(block, ref _lastId);
     }
 
     private bool TryCollectGroups(ReadOnlySpan<byte> packed)

@@ -79,6 +79,10 @@ public ref struct WriteContext
     /// <summary>Whether the fields of a large hash may have TTLs (<see cref="HashHeader"/>).</summary>
     public readonly bool MayIndexFieldTtls => _shard.View.Map?.Level >= ClusterLevel.IndexedFieldTtls;
 
+    internal readonly bool MayWritePendingBlocks => _shard.View.Map?.Level >= ClusterLevel.PendingBlocks;
+
+    internal readonly bool IsInTransaction => _mode == WriteMode.Transaction;
+
     internal readonly bool IsPaged => _row.Large is LargeRow { IsPaged: true };
 
     /// <summary>The size limit of this key's collection, unless it is paged.</summary>

@@ -81,6 +81,32 @@ public sealed class PagedRestoreTests
         ShouldBeCopyOf(target, source);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1 << 20)]
+    public void Pending_blocks_are_restored_only_from_cluster_level_10_on(int flatBytesMax)
+    {
+        LoopCluster source = Source(), target = Cluster(3), old = Cluster(1, levelMax: 9);
+        source.Do("XREADGROUP GROUP group other STREAMS stream >", "XACK stream group 10-101 20-201");
+        new StreamHeader(source.RowOf(0, "stream")!.Header).HasPendingBlocks.ShouldBeTrue();
+
+        foreach (SavedValue value in ValuesOf(source, flatBytesMax))
+        {
+            if (value.PagedContent is null)
+                target.Load(value, isLong: true).ShouldBe("+OK");
+            else
+                Upload(target, value);
+            if (value.Head.Kind != RowKind.Stream)
+                continue;
+            string error = value.PagedContent is null
+                ? old.Load(value, isLong: true)
+                : Should.Throw<Exception>(() => Upload(old, value)).Message;
+            error.ShouldContain("requires cluster level 10");
+        }
+
+        ShouldBeCopyOf(target, source);
+    }
+
     [Fact]
     public void Values_in_insertion_order_are_converted_to_trees_with_the_same_checksum()
     {

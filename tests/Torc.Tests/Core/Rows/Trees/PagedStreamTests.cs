@@ -78,11 +78,11 @@ public sealed class PagedStreamTests : INodeSource
         for (int left = random.Below(12); left > 0; left--)
         {
             var id = new StreamId((ulong)random.Below(300), 0);
-            if (group.FindPending(id) is >= 0 and int index)
-                group.RemovePending(index);
-            else
+            if (!group.RemovePending(id))
                 group.Assign(id, consumer: 0, deliveredMs: random.Below(1 << 30), deliveries: 1);
         }
+        if (random.Chance(0.3))
+            group.MoveToBlocks(inlineMax: 4, backlogMax: 20, movedMax: 100);
         if (random.Chance(0.8))
             edit.SetGroup(name, random.Chance(0.03) ? null : group);
         edit.WritePatch(patch);

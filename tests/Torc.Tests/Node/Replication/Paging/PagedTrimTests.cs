@@ -45,6 +45,30 @@ public sealed class PagedTrimTests
     }
 
     [Theory]
+    [InlineData("XTRIM x MAXLEN 100 ACKED")]
+    [InlineData("XTRIM x MAXLEN 0 ACKED")]
+    [InlineData("XTRIM x MINID 1400 DELREF")]
+    [InlineData("XTRIM x MAXLEN ~ 5 LIMIT 1001 ACKED")]
+    [InlineData("XADD x ACKED MAXLEN 7 2000 f v")]
+    public void A_trim_skips_the_leaves_between_pending_entries(string command)
+    {
+        Fill();
+        RunOnBoth("XGROUP CREATE x g $");
+        RunOnBoth("XCLAIM x g c 0 2 700 701 FORCE JUSTID");
+        _paged.Elapse(5_000);
+        _paged.Restart();
+        long misses = _paged.ShardOf(0).Paging.Cache.Misses;
+
+        RunOnBoth(command);
+
+        (_paged.ShardOf(0).Paging.Cache.Misses - misses).ShouldBeInRange(1, 40, "the stream has 375 leaves");
+        RunOnBoth("XADD x 3000 f v");
+        RunOnBoth("XINFO STREAM x");
+        RunOnBoth("XRANGE x - + COUNT 5");
+        RunOnBoth("XPENDING x g");
+    }
+
+    [Theory]
     [InlineData(1)]
     [InlineData(2)]
     public void Entries_are_counted_correctly_through_changes_and_restarts(int seed)
