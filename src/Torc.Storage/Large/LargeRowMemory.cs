@@ -32,6 +32,9 @@ public sealed class LargeRowMemory
     /// <summary>The limit for the rows and the cache together.</summary>
     public long BytesMax => _rows.BytesMax;
 
+    /// <summary>The length above which a read does not convert a record to a large row.</summary>
+    public long RowBytesMax => _rows.RowBytesMax;
+
     /// <summary>The memory of the owner's cache of chunks, which counts toward the store's limit.</summary>
     public long CacheBytes
     {

@@ -45,6 +45,9 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <summary>The memory limit for all large rows together.</summary>
     public long BytesMax => limit.LargeBytesMax;
 
+    /// <summary>A longer row would displace most others, so it is converted only in order to page it out.</summary>
+    public long RowBytesMax => BytesMax / 2;
+
     /// <summary>Whether the layer above the store is currently paging out parts of rows.</summary>
     public bool IsPagingOut { get; set; }
 
@@ -113,8 +116,9 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// is low, because only large rows can grow beyond that size.
     /// </summary>
     private bool Admits(int rowBytes, bool isForPaging) => rowBytes >= options.LargeRows!.BytesMin
-        && (rowBytes > options.RecordBytesMax / 2 || (rowBytes <= BytesMax / 2 && limit.Heap.HasRoomFor(rowBytes)
-            && (IsMemoryOnly || isForPaging || Bytes + rowBytes <= BytesMax || ++_notAdmitted % AdmissionInterval == 0)));
+        && (rowBytes > options.RecordBytesMax / 2 || (limit.Heap.HasRoomFor(rowBytes) && (isForPaging
+            || (rowBytes <= RowBytesMax
+                && (IsMemoryOnly || Bytes + rowBytes <= BytesMax || ++_notAdmitted % AdmissionInterval == 0)))));
 
     /// <summary>Registers a large row that recovery has rebuilt from edits, and returns its address.</summary>
     public long Restore(ILargeRow row, in RecordHeader header, ReadOnlySpan<byte> key, long logEnd, long oldestSequence)

@@ -249,8 +249,8 @@ internal sealed class ChunkedRows(ShardForChunks shard)
             shard.Paging.ColdRecords.OnWritten(key, row.MaxVersion, row.Length);
     }
 
-    /// <summary>Called when a large row has been read from disk as a single record.</summary>
-    public void OnReadAsOneRecord(in RecordKey key, in RowView row, ColdRead read)
+    /// <summary>Called when a large row has been read as a single record, because it is on disk or too long.</summary>
+    public void OnReadAsOneRecord(in RecordKey key, in RowView row, ColdRead? read)
     {
         if (MayPage(key, row))
             shard.Paging.ColdRecords.OnRead(key, row.MaxVersion, row.Length, read);

@@ -40,10 +40,13 @@ internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
             TakeWritten();
     }
 
-    /// <summary>Called when a pageable collection has been read from disk as one record.</summary>
-    public void OnRead(in RecordKey key, Version version, long length, ColdRead read)
+    /// <summary>
+    /// Called when a pageable collection has been read as one record: from disk, or without a disk read because it is
+    /// too long to be kept as a large row.
+    /// </summary>
+    public void OnRead(in RecordKey key, Version version, long length, ColdRead? read)
     {
-        if (_filter.RecordAndCheckRepeat(key, read) && _reread.Count < RereadsMax)
+        if ((read is null || _filter.RecordAndCheckRepeat(key, read)) && _reread.Count < RereadsMax)
             _reread.Enqueue(new Entry(key.Keyspace, key.Partition, key.Key.ToArray(), version, length));
     }
 
@@ -93,7 +96,10 @@ internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
 
     private bool TryStart(in Entry entry, bool mayStayInMemory)
     {
-        if (shard.Chunks.IsBusy(entry.Key) || shard.Store.Find(entry.Key, null, out _, out _) != FindOutcome.Cold)
+        FindOutcome found = shard.Store.Find(entry.Key, null, out RecordView record, out _);
+        bool isTooLong = found == FindOutcome.Found && !record.IsLarge
+            && record.Row.Length > shard.Store.LargeRows.RowBytesMax;
+        if (shard.Chunks.IsBusy(entry.Key) || !(found == FindOutcome.Cold || isTooLong))
             return false;
         ChunkOwner owner = shard.Chunks.OwnerOf(entry.Key);
         owner.Start(new Conversion(owner, mayStayInMemory));

@@ -200,7 +200,7 @@ internal sealed class LocalRows(
                 if (row.Large is LargeRow { Manifest: null } enlarged)
                     chunks.Maintain(key, enlarged);
             }
-            else if (shouldEnlarge && finished is not null)
+            else if (shouldEnlarge && (finished is not null || row.Length > store.LargeRows.RowBytesMax))
             {
                 chunks.OnReadAsOneRecord(key, row, finished);
             }
