@@ -85,6 +85,8 @@ internal sealed class CollectionClient
             Read(_commands.ReadSome(Key), isLast: false);
         else if (choice == 35 && !_states.MayBeEmpty)
             Move(_random.Chance(0.5) ? "RENAME" : "COPY");
+        else if (choice == 36 && !_states.MayBeEmpty)
+            MoveAmongWrites(_random.Chance(0.5) ? "RENAME" : "COPY");
         else
             Write([.. Enumerable.Range(0, choice < 50 ? 3 : 1)
                 .Select(_ => _commands.NextWrite(Key, _workload.SetsTtls))]);
@@ -120,17 +122,39 @@ internal sealed class CollectionClient
             writes.Aggregate(state, static (next, write) => write.Apply(next));
     }
 
-    private void Move(string command) => Call([[command, Key, NextKey]], reply =>
+    private void Move(string command) => Move([[command, Key, NextKey]], static state => state);
+
+    /// <summary>
+    /// Changes the collection before and after it is moved, in one transaction. The last write goes to the old key, and
+    /// must not show in the new one.
+    /// </summary>
+    private void MoveAmongWrites(string command)
     {
-        if (reply is null || IsTimeout(reply))
+        CollectionWrite before = _commands.NextWrite(Key, _workload.SetsTtls);
+        CollectionWrite after = _commands.NextWrite(NextKey, _workload.SetsTtls);
+        if (_states.MayBeEmptyAfter(before.Apply))
         {
-            _keys.Add(NextKey); // Skip this key, because the unanswered command may still write it.
+            Write([before]);
+            return;
+        }
+        string[] unrelated = _commands.NextWrite(Key, _workload.SetsTtls).Command;
+        Move(
+            [["MULTI"], before.Command, [command, Key, NextKey], after.Command, unrelated, ["EXEC"]],
+            state => after.Apply(before.Apply(state)));
+    }
+
+    private void Move(string[][] commands, Func<CollectionState, CollectionState> writes) => Call(commands, reply =>
+    {
+        if (reply is null || IsTimeout(reply) || reply.Items.Any(IsFailure))
+        {
+            _keys.Add(NextKey); // Skip this key, because the command may have written it, or may still.
             SwitchToNewKey();
         }
         else if (!reply.IsError)
         {
             _keys.Add(NextKey);
             _states.OnMoved();
+            _states.OnAcknowledged(writes);
         }
     });
 

@@ -18,6 +18,9 @@ internal sealed class PossibleStates
 
     public bool MayBeEmpty => Reachable().Any(static possible => possible.State.Elements.IsEmpty);
 
+    public bool MayBeEmptyAfter(Func<CollectionState, CollectionState> write) =>
+        Reachable().Any(possible => write(possible.State).Elements.IsEmpty);
+
     public CollectionState Any => _states.First().State;
 
     public void OnAcknowledged(Func<CollectionState, CollectionState> write) =>

@@ -12,7 +12,7 @@ internal static class CopyCommand
         new()
         {
             Name = "copy", Arity = -3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), IsTransaction = static _ => true, Check = CheckOptions,
-            EventsOfPlan = EventsOf,
+            EventsOfPlan = EventsOf, Traits = CommandTraits.MovesValue,
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory, Keys = new KeyPositions(1, 2, 1), Categories = CategoryNames.KeyspaceWriteSlow,
             KeySpecFlags = ["RO access", "OW update"],
             Since = "6.2.0", Syntax = "source destination [DB destination-db] [REPLACE]",
@@ -60,14 +60,14 @@ internal static class CopyCommand
         return default;
     }
 
-    private sealed class Plan : CommandPlan
+    private sealed class Plan : ValueMovePlan
     {
         private FetchedValue? _row;
         private bool _isWriting;
 
-        public override void Start(PlanContext context) => FetchedValue.Fetch(context, context.Arguments[1]);
+        protected override int DestinationAt => 2;
 
-        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
+        protected override void OnStep(PlanContext context, ReadOnlySpan<byte> reply)
         {
             if (ReplyReader.IsError(reply))
                 context.Reply.Write(reply);

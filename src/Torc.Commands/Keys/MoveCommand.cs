@@ -13,6 +13,7 @@ internal static class MoveCommand
         {
             Name = "move", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), IsTransaction = static _ => true, Check = Check,
             Flags = CommandFlags.Write | CommandFlags.Fast, Keys = KeyPositions.One, KeySpecFlags = ["RW access update"], Categories = CategoryNames.KeyspaceWrite,
+            Traits = CommandTraits.MovesValue,
             EventsOfPlan = static call =>
                 [new("move_from", KeyAt: 1), new("move_to", KeyAt: 1, (byte)ArgumentText.Integer(call.Arguments[2]))],
             Since = "1.0.0", Syntax = "key db",
@@ -33,14 +34,14 @@ internal static class MoveCommand
         return false;
     }
 
-    private sealed class Plan : CommandPlan
+    private sealed class Plan : ValueMovePlan
     {
         private FetchedValue? _row;
         private bool _isPut;
 
-        public override void Start(PlanContext context) => FetchedValue.Fetch(context, context.Arguments[1]);
+        protected override int DestinationAt => 1;
 
-        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
+        protected override void OnStep(PlanContext context, ReadOnlySpan<byte> reply)
         {
             if (ReplyReader.IsError(reply))
             {

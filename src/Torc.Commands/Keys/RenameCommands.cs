@@ -24,7 +24,7 @@ internal static class RenameCommands
         new()
         {
             Name = "rename", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), IsTransaction = static _ => true,
-            EventsOfPlan = EventsOf,
+            EventsOfPlan = EventsOf, Traits = CommandTraits.MovesValue,
             Flags = CommandFlags.Write, Keys = new KeyPositions(1, 2, 1), Categories = CategoryNames.KeyspaceWriteSlow,
             KeySpecFlags = ["RW access delete", "OW update"],
             Since = "1.0.0", Syntax = "key newkey",
@@ -33,7 +33,7 @@ internal static class RenameCommands
         new()
         {
             Name = "renamenx", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), IsTransaction = static _ => true,
-            EventsOfPlan = EventsOf,
+            EventsOfPlan = EventsOf, Traits = CommandTraits.MovesValue,
             Flags = CommandFlags.Write | CommandFlags.Fast, Keys = new KeyPositions(1, 2, 1), Categories = CategoryNames.KeyspaceWrite,
             KeySpecFlags = ["RW access delete", "OW insert"],
             Since = "1.0.0", Syntax = "key newkey",
@@ -50,15 +50,15 @@ internal static class RenameCommands
         DeleteDestination,
     }
 
-    private sealed class Plan : CommandPlan
+    private sealed class Plan : ValueMovePlan
     {
         private FetchedValue? _row, _written;
         private Step _step = Step.ReadSource;
         private int _attempts;
 
-        public override void Start(PlanContext context) => FetchedValue.Fetch(context, context.Arguments[1]);
+        protected override int DestinationAt => 2;
 
-        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
+        protected override void OnStep(PlanContext context, ReadOnlySpan<byte> reply)
         {
             if (ReplyReader.IsError(reply))
             {
@@ -77,7 +77,8 @@ internal static class RenameCommands
                     _step = Step.DeleteSource;
                     _row!.Remove(context, context.Arguments[1]);
                     break;
-                case Step.DeleteSource when ReplyReader.IntegerOf(reply) == 1:
+                // In a transaction, no other client can have changed the source.
+                case Step.DeleteSource when context.IsNested || ReplyReader.IntegerOf(reply) == 1:
                     Finish(context, 1);
                     break;
                 case Step.DeleteSource:

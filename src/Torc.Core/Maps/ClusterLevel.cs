@@ -312,6 +312,9 @@ public static class ClusterLevel
     /// <summary>From this level on heartbeats say whether their sender is distant, or its disk has hung.</summary>
     public const byte SickNodes = 10;
 
+    /// <summary>From this level on a transaction can use a chunked value after it has renamed it.</summary>
+    public const byte MovedValues = 10;
+
     /// <summary>From this level on a scan sends its pattern to the other replicas.</summary>
     public const byte ScanPatterns = 10;
 

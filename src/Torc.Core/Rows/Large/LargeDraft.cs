@@ -24,6 +24,7 @@ public sealed class LargeDraft(LargeRow row)
     private readonly List<byte> _removed = []; // the bytes that the ranges of _undoLog refer to
     private readonly List<(long Offset, long Removed, Range Added)> _pending = []; // the latest edit, not yet applied
     private readonly List<byte> _added = []; // the bytes that the ranges of _pending refer to
+    private readonly long _firstContentLength = row.ContentLength;
     private bool _hasPending;
     private Action? _undoPaged;
     private QueueRun? _queueRun; // list pushes or pops that come after the pending edit
@@ -44,6 +45,9 @@ public sealed class LargeDraft(LargeRow row)
     }
 
     public RowKind Kind => row.Kind;
+
+    /// <summary>Whether the latest <see cref="View"/> has any changes.</summary>
+    public bool HasEdits => _firstSummary is not null;
 
     /// <summary>The row's B+ trees if it is paged (loaded from disk on demand), or null.</summary>
     public PagedValue? Paged => row.Paged;
@@ -103,6 +107,10 @@ public sealed class LargeDraft(LargeRow row)
             patch.Splice(run.Offset, run.Removed).Write(CollectionsMarshal.AsSpan(run.Added));
         patch.Header().Write(LargeRow.HeaderIn(_summary));
     }
+
+    /// <summary>Writes the manifest of a chunked row that <see cref="HasEdits"/>, as it was before them.</summary>
+    public void WriteOriginalManifest(ByteWriter to) =>
+        row.Manifest!.WriteManifest(to, _firstSummary, _firstContentLength);
 
     /// <summary>Restores the row to its original state.</summary>
     public void End()

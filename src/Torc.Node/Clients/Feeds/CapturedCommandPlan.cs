@@ -24,9 +24,6 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
 
     public bool CanRunOnOtherNode => !_transaction!.Context.Call.Spec.Has(CommandFlags.Internal);
 
-    /// <summary>The replicas already have the chunks of any large value that the command writes.</summary>
-    public bool AreChunksAlreadyStored => true;
-
     /// <summary>Whether a command on one key needs this plan.</summary>
     public static bool IsNeededFor(Request call, ClusterMap map) => call.NeedsTransaction
         || (!map.Feeds.IsEmpty && call.Kind is CommandKind.Write or CommandKind.ReadModifyWrite

@@ -96,6 +96,9 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// </summary>
     internal bool IsOwnTransaction { get; init; }
 
+    /// <summary>See <see cref="Transaction.NeedsWholeValues"/>.</summary>
+    internal bool NeedsWholeValues { get; init; }
+
     /// <summary>
     /// If this is a database-wide command, such as DBSIZE, inside a transaction: the transaction that waits for it.
     /// </summary>

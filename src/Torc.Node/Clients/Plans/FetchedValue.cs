@@ -16,6 +16,7 @@ internal sealed class FetchedValue
     private readonly ulong _stamp;
     private readonly ulong _writerId;
     private readonly bool _isManifest; // the value is only the list of a large value's chunks
+    private readonly byte[]? _patch;
 
     /// <summary>
     /// Creates a new value without an expiry time. The kind None means that the destination key is to be deleted.
@@ -27,12 +28,15 @@ internal sealed class FetchedValue
 
     private FetchedValue(scoped ref ReplyReader reader)
     {
+        int fields = reader.ArrayHeader();
+        Check.That(fields >= InternalCommands.RowFields);
         ulong kind = reader.BulkNumber();
         (Kind, _isManifest) = ((RowKind)(kind % InternalCommands.ManifestKind), kind >= InternalCommands.ManifestKind);
         _value = reader.Bulk().ToArray();
         _expiresAtMs = reader.BulkNumber();
         _stamp = reader.BulkNumber();
         _writerId = reader.BulkNumber();
+        _patch = fields > InternalCommands.RowFields ? reader.Bulk().ToArray() : null;
     }
 
     public RowKind Kind { get; }
@@ -43,26 +47,40 @@ internal sealed class FetchedValue
     /// <summary>The bytes of a string, or the serialized elements of a collection.</summary>
     public ReadOnlySpan<byte> Value => _value;
 
+    public long ExpiryMs => (long)_expiresAtMs;
+
+    /// <summary>If the value is a manifest: the changes that the transaction has made to it, if any.</summary>
+    public ReadOnlySpan<byte> Patch => _patch;
+
     /// <summary>Returns a row with another value, but the same type and expiry time.</summary>
     public FetchedValue With(ReadOnlySpan<byte> value) => new(this, value);
 
     public bool HasSameValue(FetchedValue other) => Kind == other.Kind && Value.SequenceEqual(other.Value);
 
-    /// <summary>
-    /// Reads the source key from at least a quorum, to see every acknowledged write. If the command is alone in its
-    /// transaction, a large value is returned as a manifest, and the transaction copies its chunks separately.
-    /// </summary>
+    /// <summary>Reads a key from at least a quorum, to see every acknowledged write.</summary>
     public static void Fetch(PlanContext context, ReadOnlySpan<byte> key) =>
-        Fetch(context, key, Levels.AtLeastQuorum(context.Call.ReadLevel), acceptsManifest: context.IsOwnTransaction);
+        Fetch(context, key, Levels.AtLeastQuorum(context.Call.ReadLevel));
 
-    public static void Fetch(PlanContext context, ReadOnlySpan<byte> key, ConsistencyLevel level, bool acceptsManifest = false)
+    /// <summary>Reads a key. A chunked value above the given size, if any, is returned as its manifest.</summary>
+    public static void Fetch(
+        PlanContext context, ReadOnlySpan<byte> key, ConsistencyLevel level, int? wholeBytesMax = null)
     {
         Request request = context.NewRequest(InternalCommands.ReadRow);
         request.Arguments.Add(key);
-        if (acceptsManifest)
-            NumberArgument.Add(request.Arguments, (ulong)context.Session.Node.SingleRecordCommandBytes);
+        if (wholeBytesMax is { } bytes)
+            NumberArgument.Add(request.Arguments, (ulong)bytes);
         request.ReadLevel = level;
         context.Issue(request);
+    }
+
+    /// <summary>Whether a reply is that of <c>torc.row</c>, and has a manifest in place of the value.</summary>
+    public static bool IsManifest(ReadOnlySpan<byte> reply)
+    {
+        if (reply[0] != (byte)'*' || ReplyReader.IsNull(reply))
+            return false;
+        var reader = new ReplyReader(reply);
+        reader.ArrayHeader();
+        return reader.BulkNumber() >= InternalCommands.ManifestKind;
     }
 
     /// <summary>Parses the reply to <c>torc.row</c>. Returns null if the key does not exist.</summary>
@@ -71,8 +89,6 @@ internal sealed class FetchedValue
         if (ReplyReader.IsNull(reply))
             return null;
         var reader = new ReplyReader(reply);
-        // The five fields are the kind, the value, the expiry time, and the version's timestamp and writer ID.
-        Check.That(reader.ArrayHeader() == 5);
         return new FetchedValue(ref reader);
     }
 

@@ -524,7 +524,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             return;
         }
         // These plans publish their notifications when they commit.
-        if (plan.Plan is not (MultiKeyPlan or SnapshotReadPlan or BlockingPlan))
+        if (plan.Plan is not (MultiKeyPlan or SnapshotReadPlan or BlockingPlan
+            or ValueMovePlan { HasBecomeTransaction: true }))
             PlanEvents.Publish(plan);
         if (plan.LogWaitPart < 0)
             session.Finish(plan.Call, plan.Reply.Written);

@@ -74,7 +74,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private Transaction? _afterFlush;
     private int _pausePart; // the number of the request whose reply ends a pause
     private long? _lastMemoryWaitMicros;
-    private bool? _ignoresValues;
+    private bool? _ignoresValues, _mayMoveValues;
 
     /// <summary>Which replies the run is waiting for.</summary>
     private enum Phase
@@ -125,6 +125,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private bool IgnoresValues => Session.View.Map!.Level >= ClusterLevel.HoldsWithoutValues
         && (_ignoresValues ??= (body.QueuedCommands ?? [_context.Call]).All(static command =>
             command.Spec.Has(CommandTraits.IgnoresValues) || command.Spec.IsPlainSet(command.Arguments)));
+
+    private bool MayMoveValues => _mayMoveValues ??= (body.QueuedCommands ?? [_context.Call]).Any(static command =>
+        command.Spec.Has(CommandTraits.MovesValue) || command.Spec.IsScript);
 
     private long ValueBytesMax => Session.Node.TransactionMemory.ValueBytesMax;
 
@@ -209,7 +212,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         }
         _isConfirmed = false;
         bool ignoresValues = IgnoresValues;
-        ulong flags = (_attempts > 0 ? HoldClaim.IsRetry : 0) | (_rows.Held.Any() ? HoldClaim.HoldsOtherKeys : 0);
+        ulong flags = (_attempts > 0 ? HoldClaim.IsRetry : 0) | (_rows.Held.Any() ? HoldClaim.HoldsOtherKeys : 0)
+            | (MayMoveValues ? HoldClaim.MayMoveValue : 0);
         foreach (TransactionRow row in _asked.ToArray())
         {
             row.HoldId = Session.NextUniqueId() | flags;
@@ -250,6 +254,12 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// </summary>
     public bool TryValidateReads()
     {
+        if (transaction.BeginUsingWholeValues())
+        {
+            _isRerunPlanned = true;
+            RunAgain();
+            return false;
+        }
         if (!NeedsValidation)
             return true;
         ValidateReads(isValid => ContinueOrRunAgain(isValid, () => body.OnValidated(transaction)));
@@ -404,7 +414,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         }
         foreach (TransactionRow row in _asked)
         {
-            Request request = NewRequest(row, RemoteRunCommand.Name);
+            Request request = NewRequest(row.Origin ?? row, RemoteRunCommand.Name);
             row.Remote!.AddArguments(request.Arguments, transaction.Now, _context.Session.View, fetchesRow: hasFlushed);
             _context.Issue(request);
         }
@@ -557,7 +567,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         Shard anyShard = Session.Node.Shards[0];
         foreach (TransactionRow row in _rows.Held.Where(row => row.NeedsChunks(anyShard.For.Core)))
         {
-            if (!body.AreChunksAlreadyStored || !row.IsManifest)
+            // The chunks of a manifest that was not moved from another key were stored before the transaction began.
+            if (!row.IsManifest || row.Origin is not null)
                 (_chunks ??= new TransactionChunks(_context)).Add(row, anyShard);
         }
         if (_chunks?.Waiting > HeldChunksMax && ++_attempts < AttemptsMax / 4)

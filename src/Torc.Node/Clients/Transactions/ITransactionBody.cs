@@ -47,9 +47,6 @@ internal interface ITransactionBody
     /// </summary>
     bool CanRunOnOtherNode => false;
 
-    /// <summary>Whether the replicas already have the chunks of any large value that the body writes.</summary>
-    bool AreChunksAlreadyStored => false;
-
     /// <summary>The commands between MULTI and EXEC, or null if the transaction consists of a single command.</summary>
     IReadOnlyList<Request>? QueuedCommands => null;
 

@@ -182,6 +182,23 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public bool HasRemoteRows { get; private set; }
 
     /// <summary>
+    /// Whether RENAME, COPY and MOVE have to read their values in one piece, because a script flushes a database. The
+    /// flush could delete the chunks before the commit has copied them.
+    /// </summary>
+    public bool NeedsWholeValues { get; private set; }
+
+    /// <summary>Whether one of those commands has asked a large row's coordinator for its manifest.</summary>
+    public bool HasAskedForManifest { get; set; }
+
+    /// <summary>Sets <see cref="NeedsWholeValues"/>. Returns true if the body has to run again for that.</summary>
+    public bool BeginUsingWholeValues()
+    {
+        bool mustRunAgain = HasAskedForManifest && !NeedsWholeValues;
+        NeedsWholeValues = true;
+        return mustRunAgain;
+    }
+
+    /// <summary>
     /// Returns a key's row for a command to run on. If the row is not loaded, the run becomes incomplete.
     /// </summary>
     public TransactionRow Find(byte keyspace, ReadOnlySpan<byte> key)

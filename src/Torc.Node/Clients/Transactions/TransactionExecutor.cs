@@ -152,7 +152,8 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
         Session.Return(step);
     }
 
-    private void RunOnRow(Request request, ByteWriter reply)
+    /// <summary>Runs a request that is routed by its key, and returns the key's row.</summary>
+    public TransactionRow RunOnRow(Request request, ByteWriter reply)
     {
         TransactionRow row = transaction.Find(request.Keyspace, request.Key);
         row.LastCommandNumber = ++_commands;
@@ -179,6 +180,7 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
             events = events.TakeFirst(out byte number);
             Notify(number, request.Keyspace, request.Key);
         }
+        return row;
     }
 
     private void OnRead(Request request, TransactionRow row)
@@ -218,14 +220,16 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
         var plan = new PlanContext(Session, request, request.Spec.MakePlan!(), steps)
         {
             IsOwnTransaction = request == transaction.Context.Call,
+            NeedsWholeValues = transaction.NeedsWholeValues,
             Reply = steps.PlanReply,
         };
+        var move = new ValueMove(this);
         plan.Plan.Start(plan);
         while (!plan.Finished && steps.Waiting.TryDequeue(out Request? part))
         {
             Check.That(!part.IsPartitionRequest);
             steps.StepReply.Clear();
-            RunOnRow(part, steps.StepReply);
+            move.RunStep(part, steps.StepReply);
             plan.OnRequestAnswered();
             plan.Plan.OnReply(plan, part.Part, steps.StepReply.Written); // Part is the subrequest's number
             Session.Return(part);

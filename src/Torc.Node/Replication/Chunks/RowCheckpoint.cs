@@ -27,6 +27,9 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
     /// <summary>The chunks that have been stored so far, which no row refers to yet.</summary>
     public List<ChunkId> Chunks { get; } = [];
 
+    /// <summary>Whether to write chunks even if the row is short enough to be one record.</summary>
+    public bool SplitsShortRow { get; init; }
+
     public override WritePurpose Purpose => WritePurpose.Checkpoint;
 
     /// <param name="row">A row that is chunked, or is about to be.</param>
@@ -49,7 +52,8 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
         // Stop if the row was replaced or unloaded, or is now small enough to be stored as one record without a
         // manifest.
         if (owner.Row != row || !row.IsLoaded
-            || (row.Length < Shard.Chunks.BytesMin / 2 && row.TrySwitchManifest(null, owner.TryRewrite)))
+            || (row.Length < Shard.Chunks.BytesMin / 2 && !SplitsShortRow
+                && row.TrySwitchManifest(null, owner.TryRewrite)))
         {
             owner.NextSweepMicros = 0; // look for unreferenced chunks soon
             yield break;

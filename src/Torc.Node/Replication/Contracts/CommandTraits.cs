@@ -91,4 +91,7 @@ internal enum CommandTraits
 
     /// <summary>Changes how a value is stored and nothing that clients see, so change feeds ignore it.</summary>
     InvisibleToClients = 1 << 24,
+
+    /// <summary>Stores the value of its first key under another key: RENAME, COPY and MOVE.</summary>
+    MovesValue = 1 << 25,
 }

@@ -23,8 +23,7 @@ internal static class FullValueLimit
         if (row.Large is not LargeRow large || large.Length <= large.FlattenedBytesMax)
             return true;
         reply.LimitError($"ERR this command needs the entire value, which has {BytesOf(row)} bytes, and the limit is "
-            + $"{large.FlattenedBytesMax}; read it in ranges or with a scan command, or rename, copy or move it "
-            + "outside MULTI and scripts");
+            + $"{large.FlattenedBytesMax}; read it in ranges or with a scan command");
         return false;
     }
 }

@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Globalization;
 using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Paging;
@@ -42,8 +43,18 @@ public static class InternalCommands
     /// <c>torc.row key [bytes]</c>: returns [kind, value, expiry time in ms, timestamp, writer ID] as strings, or null
     /// if the key is missing. RENAME and COPY use it. A chunked row that is larger than <c>bytes</c> is returned as its
     /// manifest.
+    /// If a transaction has edited that row, the manifest is that of the stored row, and a sixth string has the patch.
     /// </summary>
     public const string ReadRow = "torc.row";
+
+    /// <summary>The number of strings in a reply to <see cref="ReadRow"/> without a patch.</summary>
+    public const int RowFields = 5;
+
+    /// <summary>
+    /// <c>torc.patch key expiry patch</c>, from cluster level 10: repeats a transaction's earlier edits of a value
+    /// under the key that the value was moved to.
+    /// </summary>
+    public const string Patch = "torc.patch";
 
     /// <summary>
     /// Added to the kind in <see cref="ReadRow"/> and <see cref="Put"/> if the value is a chunk manifest.
@@ -149,6 +160,12 @@ public static class InternalCommands
             Event = "new",
             Keys = KeyPositions.One, Summary = "Replaces a key's value with a collection.", OnWrite = OnPut,
         },
+        new()
+        {
+            Name = Patch, Arity = 4, Kind = CommandKind.ReadModifyWrite,
+            Flags = CommandFlags.Internal | CommandFlags.Write, Traits = CommandTraits.InvisibleToClients,
+            Keys = KeyPositions.One, Summary = "Applies a patch to a large value.", OnWrite = OnPatch,
+        },
     ];
 
     /// <summary>
@@ -156,6 +173,18 @@ public static class InternalCommands
     /// </summary>
     internal static bool OverwritesKey(Request request) =>
         request is { Spec.Name: Put, Arguments.Count: 5 } or { Spec.Name: Set, Kind: CommandKind.Write };
+
+    /// <summary>The size above which a request accepts a manifest, if it is such a <see cref="ReadRow"/>.</summary>
+    internal static int? WholeBytesMaxOf(Request request) => request is { Spec.Name: ReadRow, Arguments.Count: 3 }
+        ? (int)ArgumentText.Integer(request.Arguments[2])
+        : null;
+
+    private static void OnPatch(ref WriteContext context)
+    {
+        if (context.IsLive)
+            context.Patch(context.Row.Kind, ArgumentText.Integer(context.Arguments[2]), context.Arguments[3]);
+        context.Reply.Ok();
+    }
 
     private static void OnPut(ref WriteContext context)
     {
@@ -196,17 +225,42 @@ public static class InternalCommands
             context.Reply.NullArray(context.Request.Protocol);
             return;
         }
-        bool isManifest = context.Row.IsChunked
-            && context.Request is { Spec.Name: ReadRow, Arguments: { Count: 3 } arguments }
-            && context.Row.Length > ArgumentText.Integer(arguments[2]);
+        bool isManifest = ReturnsManifest(context);
         if (context.Request.Spec.Name != ReadMetadata && !isManifest && !FullValueLimit.Fits(context.Row, context.Reply))
             return;
-        context.Reply.ArrayHeader(5);
+        context.Reply.ArrayHeader(RowFields);
         context.Reply.BulkInteger((int)context.Row.Kind + (isManifest ? ManifestKind : 0));
         if (context.Request.Spec.Name == ReadMetadata)
             WriteLastChange(context);
         else
             context.Reply.Bulk(isManifest ? context.Row.Encoded : context.Row.Value);
+        WriteExpiryAndVersion(context);
+    }
+
+    /// <summary>
+    /// Answers <see cref="ReadRow"/> with a manifest and a patch. Returns false for any other read, or if the reply has
+    /// the entire value.
+    /// </summary>
+    internal static bool TryReadEditedManifest(in ReadContext context, LargeDraft draft)
+    {
+        if (!draft.HasEdits || !context.IsLive || !ReturnsManifest(context))
+            return false;
+        using ByteWriter manifest = new(), patch = new();
+        draft.WriteOriginalManifest(manifest);
+        draft.WritePatch(patch);
+        context.Reply.ArrayHeader(RowFields + 1);
+        context.Reply.BulkInteger((int)context.Row.Kind + ManifestKind);
+        context.Reply.Bulk(manifest.Written);
+        WriteExpiryAndVersion(context);
+        context.Reply.Bulk(patch.Written);
+        return true;
+    }
+
+    private static bool ReturnsManifest(in ReadContext context) =>
+        context.Row.IsChunked && context.Row.ValueLength > WholeBytesMaxOf(context.Request);
+
+    private static void WriteExpiryAndVersion(in ReadContext context)
+    {
         context.Reply.BulkInteger(context.Row.ExpiryMs);
         context.Reply.Bulk(Number(context.Row.MaxVersion.Stamp));
         context.Reply.Bulk(Number(context.Row.MaxVersion.ActorValue));

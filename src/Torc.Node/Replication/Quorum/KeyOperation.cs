@@ -399,12 +399,19 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
             Shard.Chunks.Load(RecordKey);
             outcome = FindOutcome.Cold;
         }
+        else if (Request.Kind == CommandKind.Lock && outcome == FindOutcome.Found && WaitsForChunks(row, record))
+        {
+            outcome = FindOutcome.Cold;
+        }
         if (outcome == FindOutcome.Cold)
             Park(cold);
         else if (outcome == FindOutcome.Damaged)
             OnDamaged();
         return outcome is FindOutcome.Found or FindOutcome.NotFound;
     }
+
+    /// <summary>Whether a hold waits until the row that it has read is split into chunks.</summary>
+    protected virtual bool WaitsForChunks(in RowView row, in RecordView record) => false;
 
     /// <summary>Reroutes the request if another replica may have an intact record.</summary>
     private void OnDamaged()

@@ -50,6 +50,9 @@ internal sealed class TransactionRow : ITurnRow
     private int? _changes;
     private LargeDraft? _draft;
     private LargeRow? _fetched; // a large row that had to be fetched in full; private to this transaction
+    private RemoteCommands? _ownRemote; // the commands on the key's stored row, if that is large
+    private List<MovedValue>? _moves; // the values that were moved to the key, in order, in this run or an earlier one
+    private int _moveCount; // how many of them this run has moved
     private bool _isPatch; // the value in _bytes is a patch
     private Version _rewritten; // the version under which an earlier run of this transaction rewrote the row
 
@@ -122,7 +125,15 @@ internal sealed class TransactionRow : ITurnRow
     public int StoredBytes => IsSmall ? _readBytes : 0;
 
     /// <summary>The commands on a large row that stays at its coordinator, or null if the row is here.</summary>
-    public RemoteCommands? Remote { get; private set; }
+    public RemoteCommands? Remote => Moved?.Commands ?? _ownRemote;
+
+    /// <summary>
+    /// The key that stores the chunks of the value that this run has last moved here, or null. Its coordinator
+    /// evaluates <see cref="Remote"/>.
+    /// </summary>
+    public TransactionRow? Origin => Moved?.Origin;
+
+    private MovedValue? Moved => _moveCount == 0 ? null : _moves![_moveCount - 1];
 
     /// <summary>Whether commands go to <see cref="Remote"/>. That ends when the transaction replaces the row.</summary>
     public bool IsRemote => _isPatch && Remote is not null;
@@ -213,7 +224,9 @@ internal sealed class TransactionRow : ITurnRow
         (_value, _attributes) = ([], default);
         (_version, _commitVersion, Version) = (Version.None, Version.None, Version.None);
         (_kind, _deadlineMs, HoldId, HoldRequestedMicros, LastCommandNumber) = (RowKind.None, 0, 0, 0, 0);
-        (Remote, _draft, _fetched) = (null, null, null);
+        (_ownRemote, _draft, _fetched) = (null, null, null);
+        _moves = null;
+        _moveCount = 0;
         Base = null;
         FeedCapture = null;
         NewRequestRecord = null;
@@ -246,9 +259,29 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>Handles the coordinator's reply to <see cref="RemoteRunCommand"/>.</summary>
     public void TakeRemoteReply(ReadOnlySpan<byte> reply)
     {
-        if (Remote!.ReadReply(reply))
-            return;
-        SetOriginal(Remote.Value);
+        // The row is no longer remote if another reply of this round has brought its entire value.
+        if (Remote is { } remote && !remote.ReadReply(reply))
+            (Origin ?? this).TakeEntireValue(remote.Value);
+    }
+
+    /// <summary>Makes the key's value the chunked value of another key, which a command has just stored here.</summary>
+    public void TakeMovedValue(TransactionRow source, RowKind kind, long expiryMs, ReadOnlySpan<byte> manifest)
+    {
+        TransactionRow origin = source.Origin ?? source;
+        RemoteCommands hold = origin._ownRemote!;
+        _moves ??= [];
+        if (_moveCount == _moves.Count || !_moves[_moveCount].IsBasedOn(hold))
+        {
+            _moves.RemoveRange(_moveCount, _moves.Count - _moveCount);
+            _moves.Add(new MovedValue(origin, hold, source.Remote!.ForDestination(FeedCapture)));
+        }
+        byte[] unchanged = _moves[_moveCount++].BeginRun(kind, expiryMs, manifest);
+        Replace(new TransactionValue(kind, unchanged, expiryMs, origin.Version));
+    }
+
+    private void TakeEntireValue(in TransactionValue value)
+    {
+        SetOriginal(value);
         Undo();
         _fetched = LargeRow.TryMake(Head, out LargeRow? large) ? large : null;
     }
@@ -259,7 +292,9 @@ internal sealed class TransactionRow : ITurnRow
     public void EndRun()
     {
         EndDraft();
-        if (IsRemote && Remote!.ChangesKey)
+        if (IsRemote && Moved is { } moved)
+            Replace(moved.Result);
+        else if (IsRemote && Remote!.ChangesKey)
             Replace(Remote.Value);
     }
 
@@ -318,6 +353,7 @@ internal sealed class TransactionRow : ITurnRow
         _isChanged = IsFlushed = false;
         NewRequestRecord = null;
         _changes = null;
+        _moveCount = 0;
         _isPatch = Remote is not null;
         Remote?.BeginRun();
         _bytes.Clear();
@@ -500,6 +536,8 @@ internal sealed class TransactionRow : ITurnRow
         WasFound = request.Kind == CommandKind.Read ? true : null;
         if (IsLinearizable && !_isPatch && _draft is null && Expirations.HasExpiredData(Head, now.EarliestMs))
             _isOnQuorum = false; // makes the commit write the row, which removes the expired data
+        if (IsRemote && Remote!.Kind == RowKind.None && FeedCapture is null && InternalCommands.OverwritesKey(request))
+            Replace(default); // the key is known to be deleted, so its new value need not travel to its coordinator
         bool skipsOldValue = IsRemote && Remote!.IsUnused && InternalCommands.OverwritesKey(request)
             && (FeedCapture is null
                 || (request.Arguments.ArgumentBytes > OutboxLimits.BackpressureBytes(shard.RecordBytesMax)
@@ -509,6 +547,12 @@ internal sealed class TransactionRow : ITurnRow
             _isPatch = false;
         if (IsRemote && Remote!.TryAnswer(request, reply, out KeyEventList remoteEvents))
             return remoteEvents;
+        if (IsManifest && _isChanged)
+        {
+            // Only a guess has brought the command here. The next run sends it to the moved value's origin.
+            PageFaults.WriteRetryError(reply);
+            return default;
+        }
         if (request.Kind == CommandKind.Read)
         {
             var read = new ReadContext(request, now, reply);
@@ -516,7 +560,8 @@ internal sealed class TransactionRow : ITurnRow
             View(out read.MutableRow);
             read.EvaluateLiveness();
             WasFound = read.IsLive;
-            Fault = read.Run(faults);
+            if (_draft is null || !InternalCommands.TryReadEditedManifest(read, _draft))
+                Fault = read.Run(faults);
             return default;
         }
         _delta.Clear();
@@ -632,7 +677,7 @@ internal sealed class TransactionRow : ITurnRow
     public (RowKind Read, RowKind Now) KindsAt(long wallMs)
     {
         RowKind read = !IsFlushed && (_deadlineMs == 0 || _deadlineMs > wallMs) ? _kind : RowKind.None;
-        return (read, IsRemote ? Remote!.Kind ?? read : KindAt(wallMs));
+        return (read, IsRemote ? Remote!.Kind ?? (Moved is null ? read : Kind) : KindAt(wallMs));
     }
 
     /// <summary>The current expiry time, or 0 if there is none or only the coordinator knows it.</summary>
@@ -684,6 +729,8 @@ internal sealed class TransactionRow : ITurnRow
         _wasExpired = value.IsExpired;
         Absence = value.Kind == RowKind.None ? Absence.Decode(value.Value) : default;
         _fetched = null;
-        Remote = value.IsPatch ? new RemoteCommands(_readBytes, FeedCapture) : null;
+        _moves = null;
+        _moveCount = 0;
+        _ownRemote = value.IsPatch ? new RemoteCommands(_readBytes, FeedCapture) : null;
     }
 }

@@ -229,6 +229,9 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
         HasChangedSharedRow |= mayHaveChanged && row.IsHeld && row.Number < _rowsBefore;
     }
 
+    /// <summary>Makes the current transaction leave its group, and run again on held keys.</summary>
+    public void RequireHolds() => NoteObstacle(Obstacle.NeedsHolds);
+
     /// <summary>Counts a script's own work toward the limits of the group.</summary>
     public void CountScriptWork(long steps, int replyBytes)
     {

@@ -43,6 +43,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     private bool _isFromPeer, _isAwaiting;
     private bool _isLarge; // the row is large and stored locally, so only its header is copied
     private FeedHold _feed; // extra state for a key that a change feed covers
+    private RecordSplit _split;
     private Request? _confirming; // the pending request to confirm that the hold is still valid
 
     public new ShardForHolds Shard { get; } = shard;
@@ -159,6 +160,11 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             shard.Park(new RemoteRunRetry(shard, request, faults), null);
             return;
         }
+        else if (held._split.DelaysRun(shard, request, held.RecordKey, row))
+        {
+            shard.Park(new RemoteRunRetry(shard, request, faults), null);
+            return;
+        }
         else if (RemoteRunCommand.Answer(shard, request, row, reply, faults) is { } fault)
         {
             faults.Add(fault, shard.Now);
@@ -256,6 +262,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         _stamp = Version.None;
         _isAwaiting = false;
         _feed.EarlierReply = null;
+        _split = default;
     }
 
     protected override void OnStart()
@@ -286,6 +293,10 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         else
             base.OnResume(finished);
     }
+
+    protected override bool WaitsForChunks(in RowView row, in RecordView record) =>
+        (HoldId & HoldClaim.MayMoveValue) != 0 && Request.Policy != KeyspacePolicy.Siblings
+        && _split.DelaysHold(Shard, RecordKey, row, record);
 
     public override void OnAlreadyApplied(ReadOnlySpan<byte> answer)
     {

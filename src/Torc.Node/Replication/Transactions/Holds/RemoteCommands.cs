@@ -76,6 +76,13 @@ internal sealed class RemoteCommands(int rowBytes, RowFeedCapture? capture = nul
     public void BeginRun() => _next = 0;
 
     /// <summary>
+    /// Starts the commands of a key that the row is moved to. They inherit the rounds so far, so that a long chain of
+    /// moves is limited too.
+    /// </summary>
+    public RemoteCommands ForDestination(RowFeedCapture? destinationCapture) =>
+        new(rowBytes, destinationCapture) { _rounds = _rounds };
+
+    /// <summary>
     /// Records the run's next command, and writes its reply. Returns false if the reply is not known yet.
     /// </summary>
     public bool TryAnswer(Request request, ByteWriter reply, out KeyEventList events)

@@ -94,6 +94,31 @@ internal static class RemoteRunCommand
         }
     }
 
+    /// <summary>Whether one of the request's commands reads the row in order to move it.</summary>
+    public static bool AsksForManifest(ShardForHolds shard, Request request)
+    {
+        bool asks = false;
+        Request command = FreeList<Request>.Rent();
+        for (int at = FirstCommandIndex; at < request.Arguments.Count && !asks; at++)
+        {
+            asks = TryReadCommand(shard, request.Arguments[at], command)
+                && InternalCommands.WholeBytesMaxOf(command) is not null;
+            command.Reset();
+        }
+        FreeList<Request>.Return(command);
+        return asks;
+    }
+
+    /// <summary>The command's key differs from the held one if it is that of a <see cref="MovedValue"/>.</summary>
+    private static bool TryReadCommand(ShardForHolds shard, ReadOnlySpan<byte> body, Request command)
+    {
+        ClusterMap map = shard.View.Map!;
+        return ForwardMessage.TryReadKey(body, out _, out ReadOnlySpan<byte> key)
+            && ForwardMessage.TryRead(
+                new PeerMessage(PeerMessageKind.Forward, (ushort)map.PartitionOf(Slots.Of(key)), 0, body),
+                shard.Commands, map, command);
+    }
+
     private static PageFaultException? Run(
         ShardForHolds shard, Request request, in RowView held, ByteWriter reply, in PageFaults faults)
     {
@@ -121,9 +146,7 @@ internal static class RemoteRunCommand
         {
             answer.Clear();
             KeyEventList events = default;
-            if (ForwardMessage.TryRead(
-                new PeerMessage(PeerMessageKind.Forward, request.Partition, 0, arguments[at]),
-                shard.Commands, shard.View.Map!, command))
+            if (TryReadCommand(shard, arguments[at], command))
                 events = row.Run(command, now, shard.ForExecution, answer, faults.AfterReplies(reply.Length));
             else
                 answer.LimitError("ERR the key's coordinator does not support this command; upgrade that node"u8);

@@ -81,10 +81,10 @@ public sealed class LimitAtomicityTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void Swapping_in_a_value_that_is_too_large_to_rename_keeps_the_old_value(int nodes)
+    public void During_an_upgrade_swapping_in_a_value_that_is_too_large_keeps_the_old_value(int nodes)
     {
         var storage = new StorageOptions { SegmentBytes = 4 << 20, LargeRows = new LargeCollections() };
-        var cluster = new LoopCluster(nodes, shards: 1, storage: storage);
+        var cluster = new LoopCluster(nodes, shards: 1, storage: storage, levelMax: ClusterLevel.MovedValues - 1);
         cluster.Ask(0, "SET", "live", "old").ShouldBe("+OK");
         cluster.Ask(0, "SETBIT", "staging", $"{70 << 23}", "1").ShouldBe(":0");
 

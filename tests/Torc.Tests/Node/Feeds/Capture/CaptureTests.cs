@@ -91,6 +91,18 @@ public sealed class CaptureTests
     }
 
     [Fact]
+    public void Changes_before_and_after_the_rename_of_a_chunked_value_are_reported_once()
+    {
+        FeedClient client = Start();
+        string value = string.Concat(Enumerable.Range(0, 150_000));
+        client.Run($"SET k {value}", "MULTI", "APPEND k x", "RENAME k k2", "APPEND k2 y", "EXEC");
+        (client.Run("GET k2") == value + "xy").ShouldBeTrue();
+        client.ShouldRead(
+            "k set string truncated=1", "k append string truncated=1", "k rename_from none truncated=1",
+            "k2 rename_to string truncated=1", "k2 append string truncated=1");
+    }
+
+    [Fact]
     public void A_blocked_pop_is_captured_when_it_wakes()
     {
         FeedClient client = Start();

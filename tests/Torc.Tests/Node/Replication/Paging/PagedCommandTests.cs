@@ -56,8 +56,7 @@ public sealed class PagedCommandTests
         if (commands is [string only])
             return Normalize(only, cluster.Ask(node, only.Split(' ')));
         cluster.Ask(node, "MULTI");
-        foreach (string command in commands
-            .Where(static command => !DependsOnOrder(command) && !command.StartsWith("COPY")))
+        foreach (string command in commands.Where(static command => !DependsOnOrder(command)))
             cluster.Ask(node, command.Split(' '));
         return cluster.Ask(node, "EXEC");
     }
