@@ -19,6 +19,9 @@ internal enum ColdState
 
     /// <summary>The segment was removed before the read, so the record must be looked up again.</summary>
     Stale,
+
+    /// <summary>Only the start of the record was wanted and read, so its checksum has not been verified.</summary>
+    StartOnly,
 }
 
 /// <summary>
@@ -37,6 +40,12 @@ public sealed class ColdRead
     /// copying unneeded bytes.
     /// </summary>
     private const int FirstInlineReadBytes = 512;
+
+    /// <summary>The size of the first read if only the start of a record is wanted.</summary>
+    private const int FirstStartReadBytes = 512;
+
+    /// <summary>The start of a record includes its key and at least this much of its row.</summary>
+    private const int RowStartBytesMin = 256;
 
     /// <summary>
     /// Failed or corrupt reads are retried, because the fault may be transient and there may be no other replica to
@@ -140,7 +149,13 @@ public sealed class ColdRead
         return true;
     }
 
-    internal void Add(long address, Segment segment, int offset) => _records[address] = new ColdRecord(segment, offset);
+    internal void Add(long address, Segment segment, int offset, bool wantsOnlyStart = false) =>
+        _records[address] = new ColdRecord(segment, offset) { WantsOnlyStart = wantsOnlyStart };
+
+    /// <summary>Like <see cref="Get"/>, for a record of which only the start was read.</summary>
+    internal ColdRecord? GetStart(long address, Segment segment) =>
+        _records.TryGetValue(address, out ColdRecord? record) && record.Segment == segment
+            && record.State == ColdState.StartOnly ? record : null;
 
     /// <summary>
     /// Returns the record that was read from an address, if the address still refers to the same segment.
@@ -186,8 +201,9 @@ public sealed class ColdRead
         int attempts = mayWait ? AttemptsMax : 1;
         try
         {
-            for (int attempt = 0; attempt < attempts && record.State != ColdState.Intact; attempt++)
+            do
                 ReadOnce(record, mayWait);
+            while (--attempts > 0 && record.State == ColdState.Damaged);
         }
         finally
         {
@@ -199,7 +215,8 @@ public sealed class ColdRead
     {
         Segment segment = record.Segment;
         int room = segment.End - record.Offset;
-        byte[] bytes = new byte[Math.Min(mayWait ? FirstReadBytes : FirstInlineReadBytes, room)];
+        int firstBytes = record.WantsOnlyStart ? FirstStartReadBytes : mayWait ? FirstReadBytes : FirstInlineReadBytes;
+        byte[] bytes = new byte[Math.Min(firstBytes, room)];
         record.State = ColdState.Damaged;
         if (!TryFill(bytes, record, mayWait))
             return;
@@ -208,6 +225,12 @@ public sealed class ColdRead
         if (!RecordCodec.TryReadHeader(bytes, room, out RecordHeader header))
             return;
         record.Header = header;
+        int startBytes = Math.Max(RecordCodec.HeaderBytes + header.KeyLength + RowStartBytesMin, bytes.Length);
+        if (record.WantsOnlyStart && header.Size > startBytes)
+        {
+            ReadStart(record, startBytes, mayWait);
+            return;
+        }
         if (header.Size > bytes.Length)
         {
             if (!mayWait && header.Size > InlineBytesMax)
@@ -221,6 +244,21 @@ public sealed class ColdRead
         record.Bytes = bytes;
         if (RecordCodec.IsIntact(record.Record, RecordCodec.ChecksumSeed(_logId, segment.Sequence, record.Offset)))
             record.State = ColdState.Intact;
+    }
+
+    /// <summary>Reads again if the key is so long that the first read does not have all of the start.</summary>
+    private static void ReadStart(ColdRecord record, int startBytes, bool mayWait)
+    {
+        if (startBytes > record.Bytes.Length)
+        {
+            byte[] bytes = new byte[startBytes];
+            if (!TryFill(bytes, record, mayWait))
+                return;
+            // The header comes from the first read, and the key's length must agree with it.
+            record.Bytes.CopyTo(bytes, 0);
+            record.Bytes = bytes;
+        }
+        record.State = ColdState.StartOnly;
     }
 
     private static bool TryFill(Span<byte> bytes, ColdRecord record, bool mayWait)
@@ -239,6 +277,8 @@ internal sealed class ColdRecord(Segment segment, int offset)
     public Segment Segment { get; } = segment;
 
     public int Offset { get; } = offset;
+
+    public bool WantsOnlyStart { get; init; }
 
     public ColdState State { get; set; }
 

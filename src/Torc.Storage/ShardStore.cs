@@ -565,7 +565,10 @@ public sealed unsafe class ShardStore : IDisposable
             return ScanOutcome.Done;
         if (completedRead != null && !_suspects.IsEmpty && completedRead.ResolveSuspects(_suspects))
             _changeCount++;
-        ScanOutcome outcome = _scan.Scan(state, fromHash, budget, completedRead, visitor, out end, out cold);
+        // Only an entire record can resolve a suspect.
+        IKeyScanVisitor? starts =
+            _suspects.IsEmpty && visitor is IKeyScanVisitor { ReadsStarts: true } keys ? keys : null;
+        ScanOutcome outcome = _scan.Scan(state, fromHash, budget, completedRead, visitor, starts, out end, out cold);
         if (outcome == ScanOutcome.Damaged)
             LastDamage = completedRead?.FirstDamage() ?? LastDamage;
         return outcome;

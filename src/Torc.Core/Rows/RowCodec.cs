@@ -153,6 +153,14 @@ internal static class RowCodec
 
     public static bool HasRequestIds(byte flags) => ((flags >> BaseTagShift) & 3) == BaseAtMaxWithRequestIds;
 
+    /// <summary>Returns the flags that the row would have without its request IDs.</summary>
+    public static byte WithoutRequestIds(byte flags) =>
+        HasRequestIds(flags) ? (byte)(flags - ((BaseAtMaxWithRequestIds - BaseAtMax) << BaseTagShift)) : flags;
+
+    /// <summary>Whether a version follows the flags of a cell.</summary>
+    public static bool HasExplicitVersion(byte cellFlags) =>
+        (cellFlags & ~CellHighKind) >> CellTagShift == CellExplicit;
+
     public static bool IsGeneral(byte flags) => (flags & GeneralForm) != 0;
 
     public static bool HasExpiry(byte flags) => ((flags >> ExpiryTagShift) & 3) != ExpiryNone;

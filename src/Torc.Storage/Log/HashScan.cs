@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Torc.Base;
 using Torc.Storage.Directory;
 using Torc.Storage.Partitions;
@@ -10,7 +11,7 @@ namespace Torc.Storage.Log;
 /// Visits the records of a partition in hash order, one range at a time. The key directory is only ordered by bucket,
 /// so each range is collected, hashed, filtered and sorted in reusable scratch arrays.
 /// Cold records are only on disk. The scan returns a <see cref="ColdRead"/> for them, which the caller runs and passes
-/// to its next call.
+/// to its next call. For an <see cref="IKeyScanVisitor"/>, the first read fetches only their starts.
 /// </summary>
 internal sealed class HashScan(SegmentTable segments, ulong logId)
 {
@@ -31,43 +32,38 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
     private long[] _addresses = new long[256];
     private ulong[] _hashes = new ulong[256];
 
-    public ScanOutcome Scan(PartitionState partition, ulong fromHash, int budget, ColdRead? completedRead, IScanVisitor visitor, out ulong end, out ColdRead? cold)
+    /// <param name="partition">The partition to scan.</param>
+    /// <param name="fromHash">The first hash of the range.</param>
+    /// <param name="budget">The approximate number of records to examine.</param>
+    /// <param name="completedRead">The read that the previous call for this range returned, if any.</param>
+    /// <param name="visitor">Receives the records.</param>
+    /// <param name="starts">The same visitor, if it may be given the starts of records instead.</param>
+    /// <param name="end">The exclusive end of the range, or 0 at the end of the hash space.</param>
+    /// <param name="cold">The read to run if the outcome is Cold.</param>
+    public ScanOutcome Scan(
+        PartitionState partition, ulong fromHash, int budget, ColdRead? completedRead, IScanVisitor visitor,
+        IKeyScanVisitor? starts, out ulong end, out ColdRead? cold)
     {
-        cold = null;
         end = Collect(partition, fromHash, Math.Clamp(budget, 1, BudgetMax));
-        if (budget > ColdBudgetMax && HasCold())
+        bool hasCold = HasCold();
+        if (hasCold && budget > ColdBudgetMax)
             end = Collect(partition, fromHash, ColdBudgetMax);
-        cold = PrepareColdRead(completedRead);
+        cold = hasCold ? PrepareColdRead(partition, completedRead, starts) : null;
         if (cold != null)
             return ScanOutcome.Cold;
-        int count = 0;
-        bool sawDamage = false, filtersKeys = visitor.FiltersKeys;
         ScannedTotal += _collected.Count;
-        for (int next = 0; next < _collected.Count; next++)
-        {
-            if (next + PrefetchDistance < _collected.Count)
-                segments.PrefetchKey(_collected[next + PrefetchDistance]);
-            long address = _collected[next];
-            ReadOnlySpan<byte> record = RecordAt(address, completedRead, out long logOffset);
-            if (record.IsEmpty)
-            {
-                sawDamage = true;
-                visitor.VisitUnreadable(logOffset);
-                continue;
-            }
-            ReadOnlySpan<byte> key = RecordCodec.Key(record);
-            if (filtersKeys && !visitor.Wants(key))
-                continue;
-            ulong hash = StableHash.Hash64(key);
-            if (hash < fromHash || (end != 0 && hash >= end))
-                continue;
-            Remember(count++, hash, address);
-        }
+        int count = SelectWanted(fromHash, end, completedRead, visitor, out bool sawDamage);
         Array.Sort(_hashes, _addresses, 0, count);
         for (int index = 0; index < count; index++)
         {
+            Segment segment = segments.SegmentAt(_addresses[index], out int offset);
+            if (!segment.HasInMemory(offset) && completedRead!.GetStart(_addresses[index], segment) is { } start)
+            {
+                starts!.VisitStart(StartOf(start, _hashes[index]));
+                continue;
+            }
             ReadOnlySpan<byte> record = RecordAt(_addresses[index], completedRead, out long logOffset);
-            visitor.Visit(new RecordView(_hashes[index], record, logOffset + record.Length, segments.SegmentAt(_addresses[index], out _)));
+            visitor.Visit(new RecordView(_hashes[index], record, logOffset + record.Length, segment));
         }
         return sawDamage ? ScanOutcome.Damaged : ScanOutcome.Done;
     }
@@ -92,7 +88,7 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
         return false;
     }
 
-    private ColdRead? PrepareColdRead(ColdRead? completedRead)
+    private ColdRead? PrepareColdRead(PartitionState partition, ColdRead? completedRead, IKeyScanVisitor? starts)
     {
         ColdRead? missing = null;
         foreach (long address in _collected)
@@ -100,25 +96,78 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
             Segment segment = segments.SegmentAt(address, out int offset);
             if (segment.HasInMemory(offset) || completedRead?.Get(address, segment) != null)
                 continue;
+            ColdRecord? start = completedRead?.GetStart(address, segment);
+            if (start != null && starts != null && IsEnough(start, address, partition, starts))
+                continue;
             missing ??= new ColdRead(logId, completedRead);
-            missing.Add(address, segment, offset);
+            missing.Add(address, segment, offset, wantsOnlyStart: starts != null && start == null);
         }
         return missing;
     }
 
-    /// <summary>Returns the record at an address, or an empty span if it is unreadable.</summary>
+    /// <summary>Whether the key in the start of a record is intact, and the visitor needs no more.</summary>
+    private static bool IsEnough(ColdRecord start, long address, PartitionState partition, IKeyScanVisitor starts)
+    {
+        ReadOnlySpan<byte> key = RecordCodec.Key(start.Bytes);
+        ulong hash = StableHash.Hash64(key);
+        return partition.Directory.Contains(hash, address)
+            && (!starts.Wants(key) || starts.CanUse(StartOf(start, hash)));
+    }
+
+    private static RecordStart StartOf(ColdRecord start, ulong hash) =>
+        new(hash, start.Bytes, start.Segment.BaseOffset + start.Offset + start.Header.Size);
+
+    /// <summary>Remembers the records in the range that the visitor wants, and returns their number.</summary>
+    private int SelectWanted(
+        ulong fromHash, ulong end, ColdRead? completedRead, IScanVisitor visitor, out bool sawDamage)
+    {
+        ReadOnlySpan<long> collected = CollectionsMarshal.AsSpan(_collected);
+        bool filtersKeys = visitor.FiltersKeys;
+        int count = 0;
+        sawDamage = false;
+        foreach (long address in collected[..Math.Min(collected.Length, PrefetchDistance)])
+            segments.PrefetchKey(address);
+        for (int next = 0; next < collected.Length; next++)
+        {
+            if (next + PrefetchDistance < collected.Length)
+                segments.PrefetchKey(collected[next + PrefetchDistance]);
+            long address = collected[next];
+            Segment segment = segments.SegmentAt(address, out int offset);
+            ReadOnlySpan<byte> start = segment.HasInMemory(offset)
+                ? segment.Bytes(offset, segment.End - offset)
+                : ColdBytesAt(address, segment, completedRead!);
+            if (start.IsEmpty)
+            {
+                sawDamage = true;
+                visitor.VisitUnreadable(segment.BaseOffset + offset);
+                continue;
+            }
+            ReadOnlySpan<byte> key = RecordCodec.Key(start);
+            if (filtersKeys && !visitor.Wants(key))
+                continue;
+            ulong hash = StableHash.Hash64(key);
+            if (hash >= fromHash && (end == 0 || hash < end))
+                Remember(count++, hash, address);
+        }
+        return count;
+    }
+
+    /// <summary>Returns a record or its start, or an empty span if it is unreadable.</summary>
+    private static ReadOnlySpan<byte> ColdBytesAt(long address, Segment segment, ColdRead completedRead)
+    {
+        ColdRecord cold = completedRead.Get(address, segment) ?? completedRead.GetStart(address, segment)!;
+        return cold.State == ColdState.Damaged ? default : cold.Record;
+    }
+
     private ReadOnlySpan<byte> RecordAt(long address, ColdRead? completedRead, out long logOffset)
     {
         Segment segment = segments.SegmentAt(address, out int offset);
         logOffset = segment.BaseOffset + offset;
-        if (segment.HasInMemory(offset))
-        {
-            ReadOnlySpan<byte> record = SegmentTable.RecordAt(segment, offset, out _);
-            logOffset = segment.LogEndOf(offset, record.Length) - record.Length;
-            return record;
-        }
-        ColdRecord cold = completedRead!.Get(address, segment)!;
-        return cold.State == ColdState.Intact ? cold.Record : default;
+        if (!segment.HasInMemory(offset))
+            return completedRead!.Get(address, segment)!.Record;
+        ReadOnlySpan<byte> record = SegmentTable.RecordAt(segment, offset, out _);
+        logOffset = segment.LogEndOf(offset, record.Length) - record.Length;
+        return record;
     }
 
     private void Remember(int index, ulong hash, long address)

@@ -3,15 +3,32 @@ using Torc.Core.Rows;
 namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
+/// What a scan may take from the start of a record on disk, which no checksum verifies. Otherwise the replica reads the
+/// entire record of a key that it lists. The numbers are sent.
+/// </summary>
+public enum StartUse : byte
+{
+    /// <summary>Only the name, to skip a key that does not match.</summary>
+    Name = 0,
+
+    /// <summary>Also that the key exists, unless that depends on its expiry time or its version.</summary>
+    Existence = 1,
+
+    /// <summary>The versions, the type and the expiry time, which the coordinator compares between replicas.</summary>
+    Metadata = 2,
+}
+
+/// <summary>
 /// Asks a replica for a range of one database's rows in one partition, in hash order and without values: <c>operation
 /// u64 | keyspace u8 | from u64 | budget u32</c>. The budget is the approximate number of rows to examine. The
 /// <see cref="ScanReply"/> covers all key hashes in [from, end). From cluster level 10 on, the sender's
-/// <see cref="RequesterWatermarks"/> follow: <c>GC watermark u64 | proven watermark u64</c>. The rest of the
-/// message is then a glob pattern, if the sender wants only the keys that match it.
+/// <see cref="RequesterWatermarks"/> follow: <c>GC watermark u64 | proven watermark u64</c>, and a
+/// <see cref="StartUse"/> u8. The rest of the message is then a glob pattern, if the sender wants only the keys that
+/// match it.
 /// </summary>
 public readonly record struct ScanMessage(
     ulong Operation, byte Keyspace, ulong From, int Budget, RequesterWatermarks? Watermarks = null,
-    byte[]? Pattern = null)
+    byte[]? Pattern = null, StartUse StartUse = StartUse.Name)
 {
     public const int BudgetMax = 10_000;
 
@@ -29,6 +46,7 @@ public readonly record struct ScanMessage(
         {
             body.WriteUInt64(watermarks.Watermark);
             body.WriteUInt64(watermarks.Proven);
+            body.WriteByte((byte)StartUse);
             body.Write(Pattern);
         }
         to.End();
@@ -39,23 +57,29 @@ public readonly record struct ScanMessage(
         var reader = new ByteReader(body);
         message = new ScanMessage(reader.ReadUInt64(), reader.ReadByte(), reader.ReadUInt64(), (int)reader.ReadUInt32());
         if (reader.Remaining > 0)
-            message = message with { Watermarks = new RequesterWatermarks(reader.ReadUInt64(), reader.ReadUInt64()) };
+        {
+            var watermarks = new RequesterWatermarks(reader.ReadUInt64(), reader.ReadUInt64());
+            message = message with { Watermarks = watermarks, StartUse = (StartUse)reader.ReadByte() };
+        }
         if (reader.Remaining is > 0 and <= PatternBytesMax)
             message = message with { Pattern = reader.TakeRest().ToArray() };
-        return reader.IsFullyRead && message.Budget is > 0 and <= BudgetMax;
+        return reader.IsFullyRead && message.Budget is > 0 and <= BudgetMax && message.StartUse <= StartUse.Metadata;
     }
 }
 
 /// <summary>
 /// A range of rows: <c>operation u64 | status u8 | in sync u8 | end u64 | flush version 16 | count u32 | entries</c>.
 /// Each entry is <c>hash u64 | version 16 | key blob | row without values blob</c>, sorted by hash and key. An end of 0
-/// marks the last range.
+/// marks the last range. The highest bit of the count says that some entries come from the starts of records, which
+/// happens only if the request's <see cref="StartUse"/> allows it.
 /// </summary>
 public static class ScanReply
 {
+    internal const uint UsesStartsBit = 1u << 31;
+
     public static void Write(
         PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool isInSync, ulong end, Version flushVersion,
-        int count, ReadOnlySpan<byte> entries, bool isLocallyInSync = false)
+        int count, ReadOnlySpan<byte> entries, bool isLocallyInSync = false, bool usesStarts = false)
     {
         ByteWriter body = to.Begin(PeerMessageKind.ScanReply, partition);
         body.WriteUInt64(operation);
@@ -63,7 +87,7 @@ public static class ScanReply
         body.WriteByte(SyncByte.Of(isInSync, isLocallyInSync));
         body.WriteUInt64(end);
         body.WriteVersion(flushVersion);
-        body.WriteUInt32((uint)count);
+        body.WriteUInt32((uint)count | (usesStarts ? UsesStartsBit : 0));
         body.Write(entries);
         to.End();
     }
@@ -89,10 +113,10 @@ public static class ScanReply
             Sync = reader.ReadByte(),
             End = reader.ReadUInt64(),
             FlushVersion = reader.ReadVersion(),
-            Count = (int)reader.ReadUInt32(),
+            CountAndFlag = reader.ReadUInt32(),
             Entries = reader.TakeRest(),
         };
-        return !reader.Failed && view.Status <= ReadStatus.Refused && view.Count >= 0;
+        return !reader.Failed && view.Status <= ReadStatus.Refused;
     }
 }
 
@@ -116,7 +140,11 @@ public readonly ref struct ScanReplyView
     /// </summary>
     public Version FlushVersion { get; init; }
 
-    public int Count { get; init; }
+    public int Count => (int)(CountAndFlag & ~ScanReply.UsesStartsBit);
+
+    public bool UsesStarts => (CountAndFlag & ScanReply.UsesStartsBit) != 0;
+
+    internal uint CountAndFlag { get; init; }
 
     public ReadOnlySpan<byte> Entries { get; init; }
 }

@@ -31,6 +31,7 @@ internal sealed class GlobPattern
     private readonly byte[] _pattern; // runs of stars are collapsed
     private readonly bool _ignoreCase;
     private readonly Dictionary<int, (BitArray Members, int End)>? _longClasses; // by offset in _pattern
+    private readonly int _literalBytes; // the length of the prefix in which each byte matches only itself
     private readonly int _elements;
     private readonly int _lastSegmentStart; // 0 when there is no star
     private readonly int _lastSegmentElements;
@@ -67,6 +68,7 @@ internal sealed class GlobPattern
         }
         Array.Resize(ref kept, length);
         _pattern = kept;
+        _literalBytes = ignoreCase ? 0 : kept.AsSpan().IndexOfAny(@"*?[\"u8) is >= 0 and int special ? special : length;
     }
 
     /// <summary>Checks a client's pattern against <see cref="SearchElementsMax"/>, and writes the error.</summary>
@@ -86,11 +88,12 @@ internal sealed class GlobPattern
     public bool Matches(ReadOnlySpan<byte> text, out long steps)
     {
         steps = 0;
-        if (text.Length < _elements)
+        if (text.Length < _elements || !text.StartsWith(_pattern.AsSpan(0, _literalBytes)))
             return false;
-        int at = 0;
-        if (!StartsWithSegment(ref at, text, out int position))
+        int at = _literalBytes;
+        if (!StartsWithSegment(ref at, text[_literalBytes..], out int position))
             return false;
+        position += _literalBytes;
         if (_lastSegmentStart == 0)
             return position == text.Length;
         int end = text.Length - _lastSegmentElements;

@@ -8,6 +8,10 @@
 // of those ranges, and includes a key if the merge of its rows is live. Scanning a single replica would miss keys that
 // a quorum has acknowledged, and would show deleted ones. So would merging the rows of a replica that has missed
 // deletes whose tombstones the others have collected, which is why the request carries GC watermarks (GcFence).
+//
+// A replica reads only the start of a long record that is on disk, and so cannot verify its checksum. Such an entry
+// counts because the other replicas list the same row. If they disagree about any key that one of them shows, the range
+// is scanned again from entire records. A scan of one replica has nothing to compare, and relies on less (StartUse).
 
 using System.Buffers.Text;
 using Torc.Core.Maps;
@@ -41,6 +45,8 @@ internal sealed class ScanOperation : Operation, IResumable
     private Version _flushWatermark; // FLUSHDB has deleted everything up to this version
     private RequesterWatermarks? _watermarks; // this replica's, when the current attempt began
     private bool _hasRange;
+    private bool _usesStarts, _hasDisagreement; // of the listings so far
+    private bool _verifiesRecords; // an earlier attempt had both
     private ReplicaSet _asked, _failed, _answered;
     private bool _isEnded;
     private long _askedMicros;
@@ -88,6 +94,8 @@ internal sealed class ScanOperation : Operation, IResumable
         }
         _asked = _failed = _answered = ReplicaSet.Empty;
         _hasRange = false;
+        _usesStarts = false;
+        _hasDisagreement = false;
         _joined.Clear();
         _flushWatermark = Version.None;
         Shard.Operations.AssignNewId(this);
@@ -98,6 +106,10 @@ internal sealed class ScanOperation : Operation, IResumable
     {
         _watermarks = CurrentWatermarks;
         _asked = _asked.With(Replicas.IndexOf(Shard.View.Self));
+        _scan.Use = _verifiesRecords ? StartUse.Name
+            : !Rule.IsMetBy(_asked) ? StartUse.Metadata
+            : _kind is null ? StartUse.Existence
+            : StartUse.Name;
         while (!Rule.IsMetBy(_asked))
         {
             if (!AskAnother())
@@ -138,6 +150,7 @@ internal sealed class ScanOperation : Operation, IResumable
             return;
         }
         DelayReplyUntilDurable(); // the reply must wait until the scanned records are durable
+        _usesStarts |= _scan.UsesStarts;
         Join(_scan.Entries, _scan.End, Shard.FlushWatermarks.Of(_request.Keyspace, _request.Partition).Version);
         Answered(Replicas.IndexOf(Shard.View.Self));
     }
@@ -160,6 +173,7 @@ internal sealed class ScanOperation : Operation, IResumable
             AskInsteadOf(replica);
             return;
         }
+        _usesStarts |= reply.UsesStarts;
         Join(reply.Entries, reply.End, reply.FlushVersion);
         Answered(replica);
     }
@@ -192,6 +206,12 @@ internal sealed class ScanOperation : Operation, IResumable
         _answered = _answered.With(replica);
         if (!Rule.IsMetBy(_answered))
             return;
+        if (_usesStarts && (_hasDisagreement || (_scan.Use == StartUse.Metadata && _answered.Count == 1)))
+        {
+            _verifiesRecords = true;
+            Restart();
+            return;
+        }
         WriteReply();
         End();
     }
@@ -231,7 +251,7 @@ internal sealed class ScanOperation : Operation, IResumable
             _asked = _asked.With(replica);
             _askedMicros = Shard.Now.MonotonicMicros;
             byte[]? pattern = Shard.View.Map!.Level >= ClusterLevel.ScanPatterns ? _pattern : null;
-            new ScanMessage(Id, _request.Keyspace, _from, _budget, _watermarks, pattern)
+            new ScanMessage(Id, _request.Keyspace, _from, _budget, _watermarks, pattern, _scan.Use!.Value)
                 .Write(Shard.Outbox.Immediate(node), _request.Partition);
             return true;
         }
@@ -291,6 +311,7 @@ internal sealed class ScanOperation : Operation, IResumable
             ScanEntry first = order <= 0 ? mine : theirs;
             if (_end != 0 && first.Hash >= _end)
                 break;
+            _hasDisagreement |= _hasRange && Disagree(first.Row, order == 0 ? theirs.Row : RowView.Absent);
             if (order == 0)
                 JoinRows(first, theirs.Row);
             else
@@ -304,6 +325,10 @@ internal sealed class ScanOperation : Operation, IResumable
         _joined.Write(_next.Written);
         _hasRange = true;
     }
+
+    private bool Disagree(in RowView one, in RowView other) =>
+        (one.MaxVersion != other.MaxVersion || !one.Encoded.SequenceEqual(other.Encoded))
+        && (one.IsLive(Shard.Now.EarliestMs) || other.IsLive(Shard.Now.EarliestMs));
 
     /// <summary>Reads the next entry that matches the pattern. Older peers send their keys unfiltered.</summary>
     private bool TryReadWanted(ref ByteReader entries, out ScanEntry entry)

@@ -644,6 +644,8 @@ internal sealed class LocalRows(
         return true;
     }
 
+    public bool KnowsOfDamage => !_damaged.IsEmpty;
+
     /// <summary>
     /// Reports an unreadable record at a log offset. Returns true if it is a new discovery, in which case the replica
     /// must catch up before it counts again.

@@ -12,11 +12,12 @@ namespace Torc.Node.Replication.Rows;
 /// exchanges. It omits values and flushed rows, but includes tombstones, so that listings from several replicas can be
 /// merged. The object is reusable, and its result is valid until the next run.
 /// </summary>
-internal sealed class RangeScan(ShardForRows shard) : IScanVisitor
+internal sealed class RangeScan(ShardForRows shard) : IKeyScanVisitor
 {
     private const int RowsExpectedMin = 16;
 
     private readonly ByteWriter _entries = new();
+    private ByteWriter? _startRow;
     private byte _keyspace;
     private ushort _partition;
     private ulong _from, _to;
@@ -38,6 +39,15 @@ internal sealed class RangeScan(ShardForRows shard) : IScanVisitor
 
     /// <summary>An optional pattern that keys must match to be listed.</summary>
     public GlobPattern? Pattern { get; set; }
+
+    /// <summary>How far a client's scan relies on the starts of records, or null for repair.</summary>
+    public StartUse? Use { get; set; }
+
+    /// <summary>Whether any of the entries comes from the start of a record.</summary>
+    public bool UsesStarts { get; private set; }
+
+    /// <summary>A record that is known to be corrupt may have an intact start, but must not be listed.</summary>
+    public bool ReadsStarts => Use is not null && !shard.Rows.KnowsOfDamage;
 
     public bool FiltersKeys => Pattern is not null;
 
@@ -68,6 +78,7 @@ internal sealed class RangeScan(ShardForRows shard) : IScanVisitor
         _from = from;
         _entries.Clear();
         Count = 0;
+        UsesStarts = false;
         FoundDamage = _foundNewDamage = false;
         ScanOutcome outcome = shard.Store.Scan(keyspace, partition, from, budget, finished, this, out ulong end, out cold);
         End = HashRange.NearerEnd(end, to);
@@ -92,6 +103,32 @@ internal sealed class RangeScan(ShardForRows shard) : IScanVisitor
         ScanReply.WriteEntry(_entries, record.Hash, record.Key, row);
         Count++;
     }
+
+    /// <summary>A start may only show that its key exists, so that corruption cannot hide a key.</summary>
+    public bool CanUse(in RecordStart start)
+    {
+        if (Use == StartUse.Name || !TryDecode(start, out RowView row))
+            return false;
+        Version flushed = shard.FlushWatermarks.Of(_keyspace, _partition).Version;
+        bool mayBeGone = start.Flags != RecordFlags.None || row.HasExpiry || !flushed.IsNone;
+        return row.IsLive(shard.Now.EarliestMs) && row.BaseVersion > flushed
+            && (!mayBeGone || Use == StartUse.Metadata);
+    }
+
+    public void VisitStart(in RecordStart start)
+    {
+        if (!HashRange.Contains(_from, _to, start.Hash))
+            return;
+        bool isRow = TryDecode(start, out RowView row);
+        Check.That(isRow);
+        shard.Outbox.RequireDurable(start.EndOffset);
+        ScanReply.WriteEntry(_entries, start.Hash, start.Key, row);
+        Count++;
+        UsesStarts = true;
+    }
+
+    private bool TryDecode(scoped in RecordStart start, out RowView row) => RowStart.TryDecode(
+        Version.FromNumber(start.Version), start.RowStart, start.RowLength, _startRow ??= ByteWriter.Small(), out row);
 
     public void VisitUnreadable(long offset)
     {

@@ -670,8 +670,10 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             return true;
         }
         _scan.Pattern = scan.Pattern is null ? null : new GlobPattern(scan.Pattern);
+        _scan.Use = scan.StartUse;
         ScanOutcome outcome = _scan.Run(scan.Keyspace, message.Partition, scan.From, scan.Budget, finished, out ColdRead? cold);
         _scan.Pattern = null; // repair shares the object
+        _scan.Use = null;
         if (outcome == ScanOutcome.Cold)
         {
             if (!TryPark(from, message, cold))
@@ -682,7 +684,7 @@ internal sealed class ReplicaRequests(ShardForRows shard)
             shard.Outbox.WhenDurable(from), message.Partition, scan.Operation, ReadStatus.Answered,
             shard.IsInSync(message.Partition),
             _scan.End, shard.FlushWatermarks.Of(scan.Keyspace, message.Partition).Version, _scan.Count, _scan.Entries,
-            shard.IsLocallyInSync(message.Partition));
+            shard.IsLocallyInSync(message.Partition), _scan.UsesStarts);
         return true;
     }
 
