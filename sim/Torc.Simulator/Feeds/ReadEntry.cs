@@ -20,6 +20,8 @@ internal sealed class ReadEntry(RespValue reply)
 
     public string Transaction => _fields["txn"];
 
+    public string Version => _fields["version"];
+
     public string Type => _fields["type"];
 
     public bool IsTruncated => _fields.ContainsKey("truncated");

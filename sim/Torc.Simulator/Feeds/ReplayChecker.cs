@@ -5,7 +5,7 @@ namespace Torc.Simulator.Feeds;
 
 /// <summary>
 /// Replays each key's change feed entries. Each entry's old value must match the result of the earlier entries, and the
-/// final result must match the store.
+/// final result must match the store. The versions of the entries must rise.
 /// </summary>
 internal static class ReplayChecker
 {
@@ -24,8 +24,13 @@ internal static class ReplayChecker
     {
         // The value is unknown after a truncated entry, and until the snapshot has reached an existing key.
         Elements? value = hasSnapshot && entries.Any() ? null : [];
+        string version = "";
         foreach (ReadEntry entry in entries)
         {
+            // A snapshot changes nothing, so it may repeat a version.
+            if (string.CompareOrdinal(entry.Version, version) < (entry.IsSnapshot ? 0 : 1))
+                return $"the version of the entry {entry} does not follow {version}";
+            version = entry.Version;
             if (value is not null && !entry.IsTruncated && !Follows(entry, value))
                 return $"the entry {entry} does not follow from {Show(value)}";
             value = entry switch

@@ -64,13 +64,15 @@ internal static class EntryJson
 
     private static void WriteField(Utf8JsonWriter json, string kind, string name, RespValue value, bool isBinary)
     {
-        if (kind is "time" or "expires")
+        if (kind is "time" or "expires" or "combined")
             json.WriteNumber(name, long.Parse(value.Bytes.Span, CultureInfo.InvariantCulture));
         else if (kind is "reset" or "truncated")
             json.WriteBoolean(name, true);
         else
-            json.WriteString(name, TextOf(value.Bytes.Span, isBinary && kind is not ("event" or "txn" or "type")));
+            json.WriteString(name, TextOf(value.Bytes.Span, isBinary && !IsAlwaysText(kind)));
     }
+
+    private static bool IsAlwaysText(string kind) => kind is "event" or "txn" or "version" or "type";
 
     private static string TextOf(ReadOnlySpan<byte> bytes, bool isBinary) =>
         isBinary ? Convert.ToBase64String(bytes) : Encoding.UTF8.GetString(bytes);

@@ -1,6 +1,7 @@
 using Torc.Commands.Cluster;
 using Torc.Core.Feeds;
 using Torc.Core.Maps;
+using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -9,6 +10,8 @@ namespace Torc.Commands.Feeds;
 /// <summary>TORC.FEED: manages change feeds.</summary>
 internal static class FeedCommands
 {
+    private const int KeyAt = 2;
+
     private static readonly string[] Help =
     [
         "CREATE <name> PREFIX <prefix> [<option> ...]",
@@ -21,6 +24,7 @@ internal static class FeedCommands
         "DROP <name>", "    Stop recording, and delete the feed's streams.",
         "INFO <name>", "    Show the feed's options, the size of its streams, and the lag of their groups.",
         "LIST", "    List the feeds of all databases.",
+        "VERSION <key>", "    Show the version of a key, to compare with those of its entries.",
     ];
 
     public static IEnumerable<CommandSpec> Specs => [Container, .. LifecycleCommands.Specs];
@@ -71,9 +75,26 @@ internal static class FeedCommands
                 Flags = CommandFlags.NoScript, Categories = ["read", "slow"], Group = "server",
                 Complexity = "O(N) for N feeds", Summary = "Lists the names of the change feeds of all databases.",
             },
+            new()
+            {
+                Name = "torc.feed|version", Arity = 3, Kind = CommandKind.Plan,
+                MinClusterLevel = ClusterLevel.FeedVersions, OnTransaction = OnVersion, Flags = CommandFlags.ReadOnly,
+                Keys = new KeyPositions(KeyAt, KeyAt, 1), KeySpecFlags = ["RO"], Tips = CommandTips.Nondeterministic,
+                Categories = ["read", "slow"], Group = "server", Syntax = "key", Complexity = "O(1)",
+                Summary = "Returns the version of a key that a change feed covers, or nil if the key does not exist. "
+                    + "A read in the same transaction includes exactly the key's entries up to that version.",
+            },
             HelpCommand.Make("torc.feed", "1.0.0", CategoryNames.Slow, Help, "server"),
         ],
     };
+
+    private static void OnVersion(in TransactionContext context)
+    {
+        if (context.FeedVersionOf(KeyAt) is { } version)
+            context.Reply.Bulk(version.ToText());
+        else
+            context.Reply.Null(context.Protocol);
+    }
 
     private static void OnList(in SessionContext context)
     {

@@ -315,8 +315,17 @@ public static class ClusterLevel
     /// <summary>From this level on a transaction can use a chunked value after it has renamed it.</summary>
     public const byte MovedValues = 10;
 
-    /// <summary>From this level on a scan sends its pattern to the other replicas.</summary>
+    /// <summary>From this level on a scan sends its pattern to the other replicas, which read no values.</summary>
     public const byte ScanPatterns = 10;
+
+    /// <summary>From this level on every new feed entry has the version of its key.</summary>
+    public const byte FeedVersions = 10;
+
+    /// <summary>
+    /// From this level on the coordinator of a key that a feed covers can extend a large string by any length, and can
+    /// leave out a value that the feed does not need.
+    /// </summary>
+    public const byte LargeCoveredWrites = 10;
 
     /// <summary>From this level on a relayed status includes the member's <c>sentinel-replica-port</c>.</summary>
     public const byte RelayedReplicaPorts = 10;

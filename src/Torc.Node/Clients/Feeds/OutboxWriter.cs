@@ -1,5 +1,7 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using Torc.Core.Feeds;
+using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
@@ -18,7 +20,7 @@ internal enum OutboxOverflow
     /// <summary>An outbox is full, and its entries must first be moved to the feed's stream.</summary>
     Full,
 
-    /// <summary>The entries would not even fit into an empty outbox.</summary>
+    /// <summary>The key's name is so long that its entries would not even fit into an empty outbox.</summary>
     TooLarge,
 }
 
@@ -27,9 +29,26 @@ internal enum OutboxOverflow
 /// internal row that commits together with the write, and buffers the entries until they are moved to the feed's
 /// stream.
 /// </summary>
+/// <remarks>
+/// An outbox must fit in one record, but a feed must not make a transaction fail. So as a transaction fills an outbox,
+/// its entries first lose their values, and its remaining changes of the key then share one entry.
+/// </remarks>
 internal sealed class OutboxWriter(Transaction transaction)
 {
+    /// <summary>Allows for the fields by which a key's last entry can be longer than the one before it.</summary>
+    private const int SpareBytes = 1 << 10;
+
     private readonly byte[] _id = NewId(transaction);
+    private readonly Dictionary<TransactionRow, KeyEntries> _byRow = [];
+    private readonly List<TransactionRow> _combining = [];
+
+    /// <summary>How much a key's next entry says. Within a run, the detail only decreases.</summary>
+    private enum Detail
+    {
+        Full,
+        WithoutValues,
+        Combined,
+    }
 
     public static ReadOnlySpan<byte> FullError =>
         "BUSY too many changes are waiting to enter a change feed, so nothing was changed; "u8
@@ -37,35 +56,60 @@ internal sealed class OutboxWriter(Transaction transaction)
 
     public OutboxOverflow Overflow { get; private set; }
 
-    public byte[] TooLargeError => Encoding.ASCII.GetBytes(
-        $"ERR a transaction or script can add at most {OutboxLimits.BytesMax(RecordBytesMax)} bytes of entries "
-        + "for one key to a change feed; split it into batches");
+    public static ReadOnlySpan<byte> TooLargeError =>
+        "ERR the name of a key is too long for the entries of its change feed; use a shorter name"u8;
 
     private int RecordBytesMax => transaction.Context.Session.Node.Shards[0].RecordBytesMax;
+
+    /// <summary>Sets how the next write of a row that a change feed covers is run and recorded.</summary>
+    public void Prepare(TransactionRow row)
+    {
+        row.FeedCapture!.OmitsValues = _byRow.GetValueOrDefault(row) is { Detail: not Detail.Full };
+        // The chunks are sent while the key is held, which a run on a shard cannot do.
+        row.FeedCapture.MayExtendInChunks = transaction is { Body: CapturedCommandPlan, IsRunningOnShard: false }
+            && (!row.IsRemote || transaction.Context.Session.View.Map!.Level >= ClusterLevel.LargeCoveredWrites);
+    }
 
     /// <summary>Appends the pending changes of a row.</summary>
     /// <param name="row">A row whose key a change feed covers.</param>
     /// <param name="request">The command that has just run on it, or a step of that command.</param>
     public void Append(TransactionRow row, Request request)
     {
-        TorcNode node = transaction.Context.Session.Node;
-        using var entry = new ByteWriter();
+        ref KeyEntries? entries = ref CollectionsMarshal.GetValueRefOrAddDefault(_byRow, row, out _);
+        entries ??= new KeyEntries();
+        using var header = new ByteWriter();
         foreach (CapturedChange change in row.FeedCapture!.Pending)
         {
-            foreach (FeedDefinition feed in row.FeedCapture.Feeds)
-            {
-                // A snapshot entry copies an existing key into one feed only. For a real change, the ID is 0.
-                if (change.SnapshotFeedId != 0 && change.SnapshotFeedId != feed.Id)
-                    continue;
-                if (node.Shards[node.ShardOf(row.Partition)].FeedRelays.Outboxes.IsOverflowing(feed, row.Key))
-                    Overflow = OutboxOverflow.Full;
-                entry.Clear();
-                WriteHeader(entry, request, change);
-                WriteValues(entry, change, feed.Values);
-                Append(transaction.Find(FeedKeys.OutboxKeyspace, FeedKeys.OutboxKey(feed.Id, row.Key)), entry.Written);
-            }
+            // A snapshot has the version of the value that it shows, and combined changes share one version.
+            if (change.SnapshotFeedId == 0 && entries.Detail != Detail.Combined)
+                row.FeedCapture.EntryCount++;
+            header.Clear();
+            WriteHeader(header, row, request, change);
+            entries.Detail = DetailOfNext(entries, header.Length, change.Values.Bytes);
+            CapturedChange kept =
+                entries.Detail == Detail.Full ? change : change with { Values = ChangeValues.Truncated };
+            if (entries.Detail == Detail.Combined)
+                Combine(row, entries, header.Written, kept);
+            else
+                AppendToFeeds(row, entries, header.Written, kept);
         }
         row.FeedCapture.Pending.Clear();
+    }
+
+    /// <summary>Appends the entries of combined changes. Call it after the last command of the run.</summary>
+    public void EndRun()
+    {
+        foreach (TransactionRow row in _combining)
+        {
+            KeyEntries entries = _byRow[row];
+            CombinedChanges combined = entries.Combined!;
+            using var header = new ByteWriter();
+            header.Write(combined.Header);
+            if (combined.Count > 1)
+                FeedEntry.WriteField(header, "combined"u8, combined.Count);
+            AppendToFeeds(row, entries, header.Written, combined.Last);
+        }
+        _combining.Clear();
     }
 
     /// <summary>
@@ -97,12 +141,56 @@ internal sealed class OutboxWriter(Transaction transaction)
         return Encoding.ASCII.GetBytes(call.Spec.Name.Replace('|', '-'));
     }
 
-    private void WriteHeader(ByteWriter entry, Request request, CapturedChange change)
+    private Detail DetailOfNext(KeyEntries entries, int headerBytes, int valueBytes)
+    {
+        if (entries.Detail == Detail.Combined || entries.AddedBytes < OutboxLimits.UnshortenedBytes(RecordBytesMax))
+            return entries.Detail;
+        bool hasValues = entries.Detail == Detail.Full
+            && entries.OutboxBytes + valueBytes <= OutboxLimits.BytesWithValuesMax(RecordBytesMax);
+        long neededBytes = entries.OutboxBytes + (hasValues ? valueBytes : 0) + (2L * headerBytes) + SpareBytes;
+        return neededBytes > OutboxLimits.BytesMax(RecordBytesMax) ? Detail.Combined
+            : hasValues ? Detail.Full
+            : Detail.WithoutValues;
+    }
+
+    private void Combine(TransactionRow row, KeyEntries entries, ReadOnlySpan<byte> header, CapturedChange change)
+    {
+        if (entries.Combined is null)
+            _combining.Add(row);
+        entries.Combined = new CombinedChanges(header.ToArray(), change, (entries.Combined?.Count ?? 0) + 1);
+    }
+
+    private void AppendToFeeds(TransactionRow row, KeyEntries entries, ReadOnlySpan<byte> header, CapturedChange change)
+    {
+        TorcNode node = transaction.Context.Session.Node;
+        using var entry = new ByteWriter();
+        int longest = 0;
+        foreach (FeedDefinition feed in row.FeedCapture!.Feeds)
+        {
+            // A snapshot entry copies an existing key into one feed only. For a real change, the ID is 0.
+            if (change.SnapshotFeedId != 0 && change.SnapshotFeedId != feed.Id)
+                continue;
+            if (node.Shards[node.ShardOf(row.Partition)].FeedRelays.Outboxes.IsOverflowing(feed, row.Key))
+                Overflow = OutboxOverflow.Full;
+            entry.Clear();
+            entry.Write(header);
+            WriteValues(entry, change, feed.Values);
+            TransactionRow outbox = transaction.Find(FeedKeys.OutboxKeyspace, FeedKeys.OutboxKey(feed.Id, row.Key));
+            entries.OutboxBytes = Math.Max(entries.OutboxBytes, Append(outbox, entry.Written));
+            longest = Math.Max(longest, entry.Length);
+        }
+        entries.AddedBytes += longest;
+        // A run that will not commit appends nothing, but should stop collecting values all the same.
+        entries.OutboxBytes = Math.Max(entries.OutboxBytes, entries.AddedBytes);
+    }
+
+    private void WriteHeader(ByteWriter entry, TransactionRow row, Request request, CapturedChange change)
     {
         FeedEntry.WriteField(entry, "key"u8, request.Key);
         FeedEntry.WriteField(entry, "event"u8, EventOf(request, change));
         FeedEntry.WriteField(entry, "time"u8, transaction.Now.WallMs);
         FeedEntry.WriteField(entry, "txn"u8, _id);
+        FeedEntry.WriteField(entry, "version"u8, FeedVersion.Of(row).GetValueOrDefault().ToText());
         string type = transaction.Context.Session.Node.Commands.ChangeFormat!.TypeNameOf(change.Kind);
         FeedEntry.WriteField(entry, "type"u8, Encoding.ASCII.GetBytes(type));
         if (change.ExpiryMs != 0)
@@ -130,10 +218,11 @@ internal sealed class OutboxWriter(Transaction transaction)
         entry.Write(now);
     }
 
-    private void Append(TransactionRow outbox, ReadOnlySpan<byte> entry)
+    /// <summary>Returns the new size of the outbox, or 0 if nothing was appended.</summary>
+    private int Append(TransactionRow outbox, ReadOnlySpan<byte> entry)
     {
         if (!outbox.IsHeld || Overflow != OutboxOverflow.None)
-            return; // the outbox row has not been read yet or has no room, so this run will not commit
+            return 0; // the outbox row has not been read yet or has no room, so this run will not commit
         int bytes = outbox.Append(entry);
         transaction.Workspace?.CountCommand(outbox, entry.Length, mayHaveChanged: true);
         if (bytes - outbox.LengthWhenRead > OutboxLimits.BytesMax(RecordBytesMax))
@@ -141,5 +230,21 @@ internal sealed class OutboxWriter(Transaction transaction)
         else if (bytes > OutboxLimits.BytesMax(RecordBytesMax)
             || outbox.LengthWhenRead > OutboxLimits.BackpressureBytes(RecordBytesMax))
             Overflow = OutboxOverflow.Full;
+        return bytes;
     }
+
+    /// <summary>The entries that the run has made for one key. Sizes are those of the feed with the most.</summary>
+    private sealed class KeyEntries
+    {
+        public Detail Detail { get; set; }
+
+        public int AddedBytes { get; set; }
+
+        public int OutboxBytes { get; set; }
+
+        public CombinedChanges? Combined { get; set; }
+    }
+
+    /// <summary>The changes that share one entry, which has the header of the last of them.</summary>
+    private sealed record CombinedChanges(byte[] Header, CapturedChange Last, long Count);
 }

@@ -33,6 +33,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 {
     private const int AttemptsMax = 20;
 
+    /// <summary>Allows each key of the largest transaction the outbox of one change feed.</summary>
+    private const int RowsMax = 2 * Transaction.KeysMax;
+
     /// <summary>Later retries after a conflict wait for a random time of up to <see cref="BackoffMsMax"/>.</summary>
     private const int ImmediateRetriesMax = 2;
 
@@ -190,9 +193,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// <summary>Asks for the next keys in <see cref="HoldOrder"/>, or runs the body if all are held.</summary>
     public void HoldNext()
     {
-        if (_rows.Count > Transaction.KeysMax)
+        if (_rows.Count > Transaction.KeysMax && (_rows.Count > RowsMax || _rows.CountKeys() > Transaction.KeysMax))
         {
-            string note = _rows.CountKeys() < _rows.Count ? ", and a key counts again for each change feed" : "";
+            string note = _rows.CountKeys() > Transaction.KeysMax ? "" : ", and fewer if their change feeds overlap";
             FailIfValid(Encoding.ASCII.GetBytes(
                 $"ERR a transaction or script can use at most 100000 keys{note}; split it into batches"));
             return;
@@ -226,7 +229,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             bool isOutbox = row.StorageKeyspace == FeedKeys.OutboxKeyspace;
             if (!_context.Call.RequestId.IsNone && !isOutbox)
                 HoldCommands.AddRequestIdToCheck(request, _context.Call.RequestId);
-            else if (ignoresValues && row.FeedCapture is null && !isOutbox)
+            else if (ignoresValues && !FeedNeedsValue(row) && !isOutbox)
                 request.Arguments.Add(HoldCommands.NoValue);
             _context.Issue(request);
         }
@@ -240,6 +243,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     {
         if (!transaction.IsMissingRows && transaction.LimitError is null)
             ReportExpiries();
+        transaction.EndFeedEntries();
         if (transaction.IsMissingRows)
             HoldNext();
         else if (transaction.LimitError is { } error)
@@ -293,6 +297,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         else
             HoldNext();
     }
+
+    private bool FeedNeedsValue(TransactionRow row) => row.FeedCapture is { } capture
+        && (capture.Values.HasFlag(FeedValues.Old) || Session.View.Map!.Level < ClusterLevel.LargeCoveredWrites);
 
     /// <summary>Returns false if the transaction has failed instead, or has released its keys to wait.</summary>
     private bool TryReserveMemory()
@@ -471,7 +478,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     {
         if (transaction.FeedOverflow == OutboxOverflow.TooLarge)
         {
-            FailIfValid(transaction.Outboxes.TooLargeError);
+            FailIfValid(OutboxWriter.TooLargeError.ToArray());
         }
         else if (++_attempts >= AttemptsMax)
         {
@@ -567,8 +574,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         Shard anyShard = Session.Node.Shards[0];
         foreach (TransactionRow row in _rows.Held.Where(row => row.NeedsChunks(anyShard.For.Core)))
         {
-            // The chunks of a manifest that was not moved from another key were stored before the transaction began.
-            if (!row.IsManifest || row.Origin is not null)
+            // The chunks of a manifest were stored before the transaction began, unless it was moved from another key,
+            // or extends a string on the chunks of the key's coordinator, which the other replicas need not share.
+            if (!row.IsManifest || row.Origin is not null || _context.Call.Spec.Has(CommandFlags.UpdatesRange))
                 (_chunks ??= new TransactionChunks(_context)).Add(row, anyShard);
         }
         if (_chunks?.Waiting > HeldChunksMax && ++_attempts < AttemptsMax / 4)

@@ -209,6 +209,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         return row;
     }
 
+    /// <summary>Completes the run's change feed entries, after its last command.</summary>
+    public void EndFeedEntries() => _outboxes?.EndRun();
+
     /// <summary>Records a command's limit error, unless the run has one already.</summary>
     public void FailForLimit(CommandSpec command, ReadOnlySpan<byte> error)
     {
@@ -380,6 +383,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         Workspace = workspace;
         workspace.IsReading = body.IsRead;
         TransactionOutcome outcome = body.Run(this);
+        EndFeedEntries();
         Workspace = null;
         return outcome == TransactionOutcome.Done && FeedOverflow == OutboxOverflow.None && LimitError is null;
     }

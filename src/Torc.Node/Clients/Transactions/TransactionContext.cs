@@ -1,5 +1,6 @@
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Transactions.Execution;
 using Torc.Protocols.Resp;
 
@@ -19,6 +20,8 @@ internal readonly struct TransactionContext(
 {
     public CommandBuffer Arguments => call.Arguments;
 
+    public RespProtocol Protocol => call.Protocol;
+
     /// <summary>The call's reply is appended to this buffer.</summary>
     public ByteWriter Reply => reply;
 
@@ -29,6 +32,8 @@ internal readonly struct TransactionContext(
 
     /// <summary>Returns a key's expiry time (see <see cref="TransactionRow.DeadlineMs"/>).</summary>
     public long ExpiryMsOf(int keyAt) => RowOf(keyAt).DeadlineMs;
+
+    public FeedVersion? FeedVersionOf(int keyAt) => FeedVersion.Of(RowOf(keyAt));
 
     /// <summary>Runs a command on one of the call's keys. The reply is valid until the next command runs.</summary>
     public ReadOnlySpan<byte> Run(string command, int keyAt) => Run(command, keyAt..(keyAt + 1));

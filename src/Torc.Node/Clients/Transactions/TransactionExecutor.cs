@@ -161,6 +161,8 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
             OnRead(request, row);
         else
             transaction.RecordWrite(row.StorageKeyspace, row.Partition, request.KeyHash);
+        if (row.FeedCapture is not null && request.Kind != CommandKind.Read)
+            transaction.Outboxes.Prepare(row);
         int replyStart = reply.Length;
         KeyEventList events =
             transaction.Workspace?.Run(row, request, reply)

@@ -91,10 +91,15 @@ public ref struct WriteContext
     /// <summary>The shard's chunked rows, or null if this write may not produce a chunk manifest.</summary>
     internal readonly ChunkedRows? Chunks => _mode is WriteMode.OnlyReplica or WriteMode.FullRow ? _shard.Chunks : null;
 
+    /// <summary>Lets <see cref="UpdateRange"/> produce a chunk manifest in a transaction too.</summary>
+    internal bool MayExtendInChunks { readonly get; set; }
+
+    private readonly ChunkedRows? StringChunks => MayExtendInChunks ? _shard.Chunks : Chunks;
+
     /// <summary>How long <see cref="UpdateRange"/> may make the string.</summary>
     private readonly int StringBytesMax => Math.Min(
         LongestString,
-        Chunks?.BytesMaxOf(Request.Key)
+        StringChunks?.BytesMaxOf(Request.Key)
         ?? Math.Max(ValueBytesMax, IsLive && Row.Large is not null ? Row.ValueLength + (ValueBytesMax / 2) : 0));
 
     public bool Changed { readonly get; private set; }
@@ -344,7 +349,7 @@ public ref struct WriteContext
     public void UpdateRange(int offset, scoped ReadOnlySpan<byte> range)
     {
         if (offset - (IsLive ? Row.ValueLength : 0) > ValueBytesMax / GapDivisor
-            && Chunks?.BytesMaxOf(Request.Key) > ValueBytesMax)
+            && StringChunks?.BytesMaxOf(Request.Key) > ValueBytesMax)
         {
             ChunkManifest.WriteExtended(_delta, IsLive ? Row : RowView.Absent, _stamp, offset, range);
             (DeltaVersion, Changed, DependsOnOldValue) = (_stamp, true, true);

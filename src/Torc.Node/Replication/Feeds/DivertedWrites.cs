@@ -5,8 +5,12 @@
 // identified by a hash of database and key.
 //
 // A write whose earlier attempt may already have been applied is not diverted, because a transaction could apply it
-// twice. Its normal retry finds out whether that attempt took effect, and fails with an error if it did not.
+// twice. Its normal retry finds out whether that attempt took effect, and fails with an error if it did not. A new feed
+// changes the epochs of all partitions, which makes many writes retry. So for a grace period the shard lets writes take
+// their usual routes. That loses no entry, because the feed records none until its StartBarrier has seen them end.
 
+using Torc.Core.Feeds;
+using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Transactions.Execution;
@@ -23,6 +27,13 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
 
     private const string BusyError = "BUSY earlier writes of this key are taking too long; try again later";
 
+    /// <summary>The grace period, and the round trips between data centers that are added to it.</summary>
+    private const int GraceMs = 400, GraceRoundTrips = 8;
+
+    /// <summary>Forwarded writes get longer, so that none is refused while its sender would not divert it.</summary>
+    private const long ForwardGraceMicros = 200 * Instant.MicrosPerMs;
+
+    private readonly Dictionary<ulong, long> _graceEndMicros = []; // by the ID of a starting feed
     private readonly Dictionary<ulong, List<(Request Request, long DeadlineMicros)>> _byKey = [];
     private readonly Queue<ulong> _due = new(); // the keys that have no transaction running
     private Request? _released; // the request that is leaving its queue, and must not be queued again
@@ -30,7 +41,30 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
     /// <summary>Whether a request would change a covered key, which only a transaction may do.</summary>
     public bool IsCoveredByFeed(Request request) => shard.View.Map is { Feeds: { IsEmpty: false } feeds }
         && request.Kind is CommandKind.Write or CommandKind.ReadModifyWrite
-        && feeds.Covers(request.Keyspace, request.Key) && !request.Spec.Has(CommandTraits.InvisibleToClients);
+        && feeds.FirstCovering(request.Keyspace, request.Key) is { } oldest
+        && !IsInGrace(oldest.Id, isForwarded: request.Session is null)
+        && !request.Spec.Has(CommandTraits.InvisibleToClients);
+
+    /// <summary>Whether writes of a starting feed's keys may still begin outside transactions.</summary>
+    public bool HasGrace => _graceEndMicros.Keys.Any(id => IsInGrace(id, isForwarded: true));
+
+    /// <summary>
+    /// Begins the grace period of each starting feed that is new in the map. It counts from the feed's creation, so
+    /// that it ends on all nodes together. A restarted shard grants none for the feeds of its first map, because it may
+    /// have passed their barrier already.
+    /// </summary>
+    public void OnMapChanged(ClusterMap previous, ClusterMap map)
+    {
+        foreach (ulong id in _graceEndMicros.Keys.Where(id => map.Feeds.Find(id)?.State != FeedState.Starting).ToList())
+            _graceEndMicros.Remove(id);
+        foreach (FeedDefinition feed in map.Feeds.All)
+        {
+            int graceMs = shard.View.AddWanRoundTrips(GraceMs, GraceRoundTrips);
+            long leftMs = Math.Min(feed.StartMs + graceMs - shard.Now.WallMs, graceMs);
+            if (feed.State == FeedState.Starting && previous.Feeds.Find(feed.Id) is null && leftMs > 0)
+                _graceEndMicros[feed.Id] = shard.Deadline((int)leftMs);
+        }
+    }
 
     /// <summary>
     /// Whether a request must be turned into a transaction. This excludes a request that is itself the commit of a
@@ -87,6 +121,9 @@ internal sealed class DivertedWrites(ShardForFeeds shard)
         }
         return hasStarted;
     }
+
+    private bool IsInGrace(ulong feedId, bool isForwarded) => _graceEndMicros.TryGetValue(feedId, out long endMicros)
+        && shard.Now.MonotonicMicros < endMicros + (isForwarded ? ForwardGraceMicros : 0);
 
     private bool MustFollow(Request request) =>
         request is { Session.Background: null, KeepsKeyOrder: true, MayBeApplied: false } && request != _released

@@ -47,4 +47,6 @@ internal readonly ref struct ValueChange(RowView before, long beforeMs, RowView 
 internal readonly record struct ChangeValues(byte[]? Old, byte[]? Deleted, byte[]? New)
 {
     public static ChangeValues Truncated => default;
+
+    public int Bytes => (Old?.Length ?? 0) + (Deleted?.Length ?? 0) + (New?.Length ?? 0);
 }

@@ -18,6 +18,12 @@ internal static class OutboxLimits
     /// </summary>
     public static int BackpressureBytes(int recordBytesMax) => Math.Min(FeedEntry.OutboxBytesMax, recordBytesMax / 8);
 
+    /// <summary>The bytes that a transaction may add to an outbox before any of its entries is shortened.</summary>
+    public static int UnshortenedBytes(int recordBytesMax) => BytesMax(recordBytesMax) / 4;
+
+    /// <summary>The outbox size from which a long transaction leaves the values out of its entries.</summary>
+    public static int BytesWithValuesMax(int recordBytesMax) => BytesMax(recordBytesMax) / 4 * 3;
+
     /// <summary>The hard limit on an outbox's size after a transaction.</summary>
     public static int BytesMax(int recordBytesMax) => Math.Min(TransactionBytesMax, recordBytesMax / 4);
 }

@@ -23,9 +23,29 @@ namespace Torc.Node.Replication.Feeds;
 /// <param name="values">The values (old, new or both) that any of the feeds includes in its entries.</param>
 internal sealed class RowFeedCapture(FeedDefinition[] feeds, FeedValues values)
 {
+    /// <summary>The bit of <see cref="Options"/> for <see cref="MayExtendInChunks"/>.</summary>
+    private const byte ExtendsInChunks = 0x80;
+
+    private int _takenValueBytes;
+
     public FeedDefinition[] Feeds => feeds;
 
     public FeedValues Values => values;
+
+    /// <summary>Whether the outbox has no room for the values of further changes, so they are not collected.</summary>
+    public bool OmitsValues { get; set; }
+
+    /// <summary>
+    /// Whether a command may extend a string beyond the record size. The result is a chunk manifest, on which no other
+    /// command can run, so the command must be the only one of its transaction.
+    /// </summary>
+    public bool MayExtendInChunks { get; set; }
+
+    /// <summary>The entries of the key's changes since the row was read, for its <see cref="FeedVersion"/>.</summary>
+    public ushort EntryCount { get; set; }
+
+    /// <summary>The byte that tells the key's coordinator how to run and record the commands on a large row.</summary>
+    public byte Options => (byte)((byte)values | (MayExtendInChunks ? ExtendsInChunks : 0));
 
     /// <summary>The value that had expired when the row was read. Commands see a missing key instead.</summary>
     public CapturedChange? Expired { get; set; }
@@ -52,6 +72,10 @@ internal sealed class RowFeedCapture(FeedDefinition[] feeds, FeedValues values)
         }
         return new RowFeedCapture(covering, wanted);
     }
+
+    /// <summary>Creates the coordinator's capture from the <see cref="Options"/> of another node's.</summary>
+    public static RowFeedCapture FromOptions(byte options) =>
+        new([], (FeedValues)(options & ~ExtendsInChunks)) { MayExtendInChunks = (options & ExtendsInChunks) != 0 };
 
     public static bool HaveSameFeeds(RowFeedCapture? one, RowFeedCapture? other) => one is null || other is null
         ? one == other
@@ -114,6 +138,19 @@ internal sealed class RowFeedCapture(FeedDefinition[] feeds, FeedValues values)
     public void RecordWithoutValues(in WriteContext context, in RowView after) => Pending.Add(new CapturedChange(
         KeyEvents.ForFeed(context, after), after.Kind, after.ExpiryMs, SnapshotFeedId: 0, ChangeValues.Truncated));
 
+    /// <summary>
+    /// Removes and encodes the pending changes, for the transaction on another node. Once more values have been taken
+    /// than an outbox can hold, further changes are recorded without them.
+    /// </summary>
+    public byte[] TakePending(int recordBytesMax)
+    {
+        _takenValueBytes += Pending.Sum(static change => change.Values.Bytes);
+        OmitsValues = _takenValueBytes > OutboxLimits.BytesMax(recordBytesMax);
+        byte[] encoded = CapturedChange.Encode(Pending);
+        Pending.Clear();
+        return encoded;
+    }
+
     private static CapturedChange DescribeExpiry(ShardForFeeds shard, in RowView row, long wallMs)
     {
         var change = new ValueChange(row, beforeMs: 0, row.IsFullyExpired(wallMs) ? RowView.Absent : row, wallMs);
@@ -148,6 +185,7 @@ internal sealed class RowFeedCapture(FeedDefinition[] feeds, FeedValues values)
         {
             IsReplacement = KeyEvents.ReplacesValue(context.Request.Spec),
         };
-        Pending.Add(Describe(shard, KeyEvents.ForFeed(context, delta), change, values));
+        FeedValues wanted = OmitsValues ? FeedValues.None : values;
+        Pending.Add(Describe(shard, KeyEvents.ForFeed(context, delta), change, wanted));
     }
 }

@@ -15,6 +15,7 @@ namespace Torc.Node.Replication.Feeds;
 internal sealed class ShardForFeeds(Shard shard) : ShardCore(shard)
 {
     // The shard's change feed state.
+    public DivertedWrites DivertedWrites => Shard.DivertedWrites; // runs writes of covered keys as transactions
     public ShardRelays FeedRelays => Shard.FeedRelays; // move undelivered entries into the feeds' streams
 
     // Other components of the shard.

@@ -1012,6 +1012,8 @@ public sealed class Shard
         Rows.SkipsTombstones = !IsPersistent && map is { ReplicasPerPartition: 1, Nodes.Count: 1 };
         Rows.MayFlagFieldExpiries = map.Level >= ClusterLevel.FieldExpiryFlags;
         Rows.Observers.OnMap(map);
+        if (!isFirst)
+            DivertedWrites.OnMapChanged(previous!, map); // before the operations, which may retry
         _mapChange.Apply(isFirst ? null : previous, map);
         if (isFirst)
             _repair.CatchUp.OnFormed(Node.Control.HasRunSinceFormation);

@@ -1,8 +1,9 @@
 // A shard's part of the barrier that a new change feed must pass before it records changes.
 //
-// A node that knows the feed writes its keys only in transactions. But an earlier write may still be running, or be
-// stored only as a hint or on a minority. If it surfaced later, it would change a key without a feed entry. So the
-// driver (StartTask) takes all nodes through two steps, and begins the second when all have finished the first:
+// After a grace period (DivertedWrites), a node that knows the feed writes its keys only in transactions. But an
+// earlier write may still be running, or be stored only as a hint or on a minority. If it surfaced later, it would
+// change a key without a feed entry. So the driver (StartTask) takes all nodes through two steps, and begins the second
+// when all have finished the first:
 //
 //   Drain   The shard has the cluster map that defines the feed, its earlier operations and write batches have ended,
 //           and it has delivered all hints (writes that it kept for unreachable replicas).
@@ -38,6 +39,8 @@ internal sealed class StartBarrier(ShardForFeeds shard, CatchUp catchUp)
     {
         if (shard.View is not { NotMemberError: null, Map: { } map } || EpochOf(map) != request.Epoch)
             return;
+        if (shard.DivertedWrites.HasGrace)
+            return; // more writes may still begin, and the barrier must wait for them too
         if (_epoch != request.Epoch)
             Reset(request.Epoch);
         _isDrained = _isDrained || IsDrained();

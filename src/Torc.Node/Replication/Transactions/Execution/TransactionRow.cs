@@ -356,6 +356,7 @@ internal sealed class TransactionRow : ITurnRow
         _moveCount = 0;
         _isPatch = Remote is not null;
         Remote?.BeginRun();
+        FeedCapture?.EntryCount = 0;
         _bytes.Clear();
         _draft?.End();
         _draft = _fetched is null ? null : new LargeDraft(_fetched);
@@ -571,6 +572,7 @@ internal sealed class TransactionRow : ITurnRow
         if (FeedCapture is not null)
         {
             context.HidesExpiredValue = FeedCapture.Expired is not null && !_isChanged;
+            context.MayExtendInChunks = FeedCapture.MayExtendInChunks;
             // Memcached CAS tokens are derived from the version. Provisional versions repeat across transactions, so
             // the salt keeps the tokens unique.
             context.StampSalt = StableHash.Combine(_commitVersion.Stamp, _commitVersion.ActorValue);

@@ -31,6 +31,10 @@ internal struct FeedHold
     /// </summary>
     public static bool NeedsFullRow(Request request) => request.Keyspace == FeedKeys.OutboxKeyspace;
 
+    /// <summary>Whether the key may expire before the transaction runs. Its feeds would then get the value.</summary>
+    public static bool MayReportExpiry(HoldOperation hold, in RowView row) =>
+        row.HasExpiry && hold.Map.Feeds.Covers(hold.Request.Keyspace, hold.Request.Key);
+
     /// <summary>Returns the value for the transaction. If a feed covers the key, it includes expired fields.</summary>
     /// <param name="expired">The encoded expiry to report, if a feed covers the key and all of it has expired.</param>
     public static TransactionValue ValueToSend(HoldOperation hold, scoped in RowView row, out byte[]? expired)

@@ -367,7 +367,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             && Shard.ChosenVersions.MayShowToTransaction(this, row);
         // If the replicas disagree, the row may have to be written back, which requires its value.
         bool omitsValue = HoldCommands.IsNoValue(holdRequest) && isAgreed && Request.Policy == KeyspacePolicy.Lww
-            && TransactionValue.HasUsableHeader(row, Shard.Now.EarliestMs);
+            && TransactionValue.HasUsableHeader(row, Shard.Now.EarliestMs) && !FeedHold.MayReportExpiry(this, row);
         _version = omitsValue
             ? TransactionValue.HeaderOf(row).WriteRow(_row, row.MaxVersion)
             : RowWriter.Copy(_row, _isLarge ? row.WithoutElements : row);

@@ -124,7 +124,7 @@ internal sealed class RemoteCommands(int rowBytes, RowFeedCapture? capture = nul
         // The last command is always sent, because a request without any asks for the whole row.
         _skipped = Math.Min(Math.Min(_leadingReads, _answers.Count), Math.Max(_commands.Count - 1, 0));
         if (capture is not null && _commands.Count > 0)
-            arguments.Add([(byte)capture.Values]); // which values the change feeds want
+            arguments.Add([capture.Options]);
         foreach (byte[] command in _commands.Skip(_skipped))
             arguments.Add(command);
     }

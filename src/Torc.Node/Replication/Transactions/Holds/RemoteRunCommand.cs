@@ -1,5 +1,4 @@
 using System.Text;
-using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
@@ -28,7 +27,7 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// A command that exceeds the memory for a paged value (one that is loaded from disk piece by piece) gets an error, and
 /// so do all later commands. The request as a whole does not fail, because a script may not issue that command again
 /// once it knows the earlier replies. The other <see cref="LimitErrors"/> get the prefix
-/// <see cref="ErrorKinds.RemoteLimit"/>. If change feeds cover the key, one byte with their <see cref="FeedValues"/>
+/// <see cref="ErrorKinds.RemoteLimit"/>. If change feeds cover the key, the byte <see cref="RowFeedCapture.Options"/>
 /// precedes the commands, and the reply also has each command's <see cref="CapturedChange"/>s.
 /// </remarks>
 internal static class RemoteRunCommand
@@ -126,8 +125,8 @@ internal static class RemoteRunCommand
         Instant now = TimeOf(arguments);
         if (arguments.Count == FirstCommandIndex && !FullValueLimit.Fits(held, reply))
             return null;
-        RowFeedCapture? capture = arguments.Count > FirstCommandIndex && arguments[FirstCommandIndex] is [byte values]
-            ? new RowFeedCapture([], (FeedValues)values)
+        RowFeedCapture? capture = arguments.Count > FirstCommandIndex && arguments[FirstCommandIndex] is [byte options]
+            ? RowFeedCapture.FromOptions(options)
             : null;
         int extra = capture is null ? 0 : 1, first = FirstCommandIndex + extra;
         reply.ArrayHeader(((arguments.Count - first) * (StringsPerCommand + extra)) + 1 + TransactionValue.StringCount);
@@ -165,8 +164,7 @@ internal static class RemoteRunCommand
             reply.BulkInteger((long)events.Numbers); // the event codes, packed into one number
             reply.BulkInteger((int)row.KindsAt(now.EarliestMs).Now);
             if (capture is not null)
-                reply.Bulk(CapturedChange.Encode(capture.Pending));
-            capture?.Pending.Clear();
+                reply.Bulk(capture.TakePending(shard.RecordBytesMax));
             command.Reset();
         }
         FreeList<Request>.Return(command);

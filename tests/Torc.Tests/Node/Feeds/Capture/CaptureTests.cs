@@ -200,24 +200,27 @@ public sealed class CaptureTests
     }
 
     [Fact]
-    public void A_transaction_whose_entries_overflow_the_outbox_changes_nothing()
+    public void Transactions_that_fill_the_outbox_together_wait_for_the_relay()
     {
         FeedClient client = Start();
         const string script = "for i = 1, ARGV[1] do redis.call('INCR', KEYS[1]) end";
-        client.Call("EVAL", script, "1", "k", "3000").Text.ShouldStartWith("ERR a transaction or script can add");
-        client.Pipeline(Enumerable.Repeat<string[]>(["EVAL", script, "1", "k", "900"], 3))
+        client.Pipeline(Enumerable.Repeat<string[]>(["EVAL", script, "1", "k", "200"], 12))
             .ShouldAllBe(static reply => reply.IsNull);
-        client.Run("GET k").ShouldBe("2700");
-        client.Read().Count.ShouldBe(2_700);
+        client.Read().Select(static entry => entry["new"])
+            .ShouldBe(Enumerable.Range(1, 2_400).Select(static n => $"{n}"));
     }
 
     [Fact]
-    public void An_MSET_that_exceeds_the_key_limit_with_its_outboxes_fails_instead_of_losing_atomicity()
+    public void The_outboxes_of_one_feed_do_not_count_toward_the_key_limit()
     {
-        FeedClient client = Start();
-        client.Run("TORC.CONSISTENCY WRITE ALL");
-        client.Run("MSET" + string.Concat(Enumerable.Range(0, 50_001).Select(static index => $" k{index} v")))
-            .ShouldContain("a key counts again for each change feed");
+        var storage = new StorageOptions { SegmentBytes = 64 << 20, Mode = StorageMode.Memory };
+        var client = new FeedClient(new IndexedCluster(nodes: 1, shards: 4, storage: storage));
+        string keys = string.Concat(Enumerable.Range(0, 50_001).Select(static index => $" k{index}"));
+        client.Cluster.AddFeed("f", "k");
+        client.Run("TORC.CONSISTENCY WRITE ALL", "SET k0 v", "DEL" + keys).ShouldBe("OK OK 1");
+        client.Cluster.AddFeed("g", "k");
+        client.Cluster.AddFeed("h", "k");
+        client.Run("MSET" + keys.Replace(" ", " v ")[2..] + " v").ShouldContain("fewer if their change feeds overlap");
         client.Run("GET k0").ShouldBe("nil");
     }
 

@@ -20,7 +20,7 @@ internal sealed record ReadEntry(List<(string Name, string Value)> Fields)
 
     /// <summary>The key, the event, the type and the values, without anything that depends on the time.</summary>
     public override string ToString() => string.Join(' ', Fields
-        .Where(static other => other.Name is not ("time" or "txn"))
+        .Where(static other => other.Name is not ("time" or "txn" or "version"))
         .Select(static other => other.Name is "key" or "event" or "type" ? other.Value
             : other.Name.StartsWith("expires", StringComparison.Ordinal) ? other.Name
             : $"{other.Name}={other.Value}"));
