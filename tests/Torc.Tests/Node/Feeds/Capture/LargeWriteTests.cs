@@ -81,7 +81,7 @@ public sealed class LargeWriteTests
 
         client.Run("SETBIT k 80000000 1").ShouldBe("0");
         client.Node = nodes - 1;
-        client.Run("SETRANGE k 20000000 end", "SETBIT k 80000001 1").ShouldBe("20000003 0");
+        client.Run("TORC.REQUEST a SETRANGE k 20000000 end", "SETBIT k 80000001 1").ShouldBe("20000003 0");
 
         (client.Cluster.BytesSent - sentBefore).ShouldBeLessThan(3_000_000);
         client.Read().Select(static entry => $"{entry["event"]} {entry["truncated"]}")
