@@ -20,7 +20,7 @@ namespace Torc.Node.Replication.Expiry;
 /// </remarks>
 internal sealed class FieldSteps(ShardForExpiry shard) : IRequestOwner
 {
-    private const int FieldsMax = 256;
+    private const int FieldsMax = 64;
 
     /// <summary>Each field can be a page fault, and a request with too many faults blocks on the disk.</summary>
     private const int PagedFieldsMax = 32;

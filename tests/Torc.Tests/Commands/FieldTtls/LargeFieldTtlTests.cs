@@ -97,18 +97,22 @@ public sealed class LargeFieldTtlTests
         _client.Run("HLEN d:h", "HGET d:h f1").ShouldBe("3000 nil");
         _client.Run("SUBSCRIBE __keyspace@0__:d:h");
 
+        int fieldsPerStep = isPaged ? 32 : 64;
         SetBackgroundExpiry(isOn: true);
+        Loop[0].ShardTurn(0, shard =>
+        {
+            shard.SweepExpired();
+            shard.EndTurn();
+            (expiring + 3_000 - Header.Fields).ShouldBeInRange(nodes == 1 ? 1 : 0, 8 * fieldsPerStep);
+        });
         for (int ticks = 0; Header.Fields > 3_000; ticks++)
         {
             ticks.ShouldBeLessThan(100, "the steps should follow each other without pauses");
-            int before = Header.Fields;
             Loop.Elapse(20);
-            if (nodes == 1) // with replicas, a tick has many turns
-                (before - Header.Fields).ShouldBeLessThanOrEqualTo(isPaged ? 512 : 2_048);
         }
         Loop.Elapse(100);
         List<string> events = _client.AwaitReplies().ConvertAll(static message => message.Items[2].Text);
-        events.Count.ShouldBe((expiring + (isPaged ? 31 : 255)) / (isPaged ? 32 : 256));
+        events.Count.ShouldBe((expiring + fieldsPerStep - 1) / fieldsPerStep);
         events.ShouldAllBe(name => name == "hexpired");
 
         JumpTo(soonMs + HashModel.EpochMs);
@@ -268,12 +272,15 @@ public sealed class LargeFieldTtlTests
     /// <summary>Runs commands that are separated by bars, and returns their replies.</summary>
     private string ShouldBeCheap(string commands, int pagesMax)
     {
-        const int loggedBytesMax = 1_500, sentBytesMax = 3_000;
+        const int loggedBytesMax = 1_500, sentBytesMax = 3_000, tailBytesMax = 20 << 10;
+        long chunks = Loop.ChunksOf(0);
         (long Logged, long Sent, long Pages) before = Costs();
         string reply = _client.Run(commands.Split('|'));
         (long Logged, long Sent, long Pages) after = Costs();
         reply.ShouldNotContain("ERR");
-        (after.Logged - before.Logged).ShouldBeLessThan(loggedBytesMax, commands);
+        // A command may happen to fill the journal's tail, which is then logged as chunks.
+        bool isSealed = Loop.ChunksOf(0) > chunks;
+        (after.Logged - before.Logged).ShouldBeLessThan(loggedBytesMax + (isSealed ? tailBytesMax : 0), commands);
         (after.Sent - before.Sent).ShouldBeLessThan(sentBytesMax, commands);
         (after.Pages - before.Pages).ShouldBeLessThan(pagesMax, commands);
         return reply;

@@ -160,6 +160,9 @@ public sealed class PagedRestoreTests
         const byte Level = ClusterLevel.PagedRows - 1;
         LoopCluster source = Source(), target = Cluster(1, levelMax: Level);
         ContentRoot root = default;
+        SavedValue withTtls = ValuesOf(source, flatBytesMax: 1 << 20).Single(value => value.Head.Kind == RowKind.Hash);
+        target.Load(withTtls, isLong: true).ShouldContain("field TTLs requires cluster level 10");
+        source.Do([.. Enumerable.Range(0, Elements).Select(static at => $"HPERSIST hash FIELDS 1 field{at}")]);
 
         foreach (SavedValue value in ValuesOf(source, flatBytesMax: 1 << 20))
         {
