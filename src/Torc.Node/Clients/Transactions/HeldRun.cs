@@ -33,9 +33,6 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 {
     private const int AttemptsMax = 20;
 
-    /// <summary>Allows each key of the largest transaction the outbox of one change feed.</summary>
-    private const int RowsMax = 2 * Transaction.KeysMax;
-
     /// <summary>Later retries after a conflict wait for a random time of up to <see cref="BackoffMsMax"/>.</summary>
     private const int ImmediateRetriesMax = 2;
 
@@ -193,9 +190,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// <summary>Asks for the next keys in <see cref="HoldOrder"/>, or runs the body if all are held.</summary>
     public void HoldNext()
     {
-        if (_rows.Count > Transaction.KeysMax && (_rows.Count > RowsMax || _rows.CountKeys() > Transaction.KeysMax))
+        if (_rows.Count > Transaction.KeysMax)
         {
-            string note = _rows.CountKeys() > Transaction.KeysMax ? "" : ", and fewer if their change feeds overlap";
+            string note = _rows.CountKeys() < _rows.Count ? ", and a key counts again for each change feed" : "";
             FailIfValid(Encoding.ASCII.GetBytes(
                 $"ERR a transaction or script can use at most 100000 keys{note}; split it into batches"));
             return;

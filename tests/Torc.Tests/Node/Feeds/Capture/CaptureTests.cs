@@ -211,16 +211,12 @@ public sealed class CaptureTests
     }
 
     [Fact]
-    public void The_outboxes_of_one_feed_do_not_count_toward_the_key_limit()
+    public void An_MSET_that_exceeds_the_key_limit_with_its_outboxes_fails_instead_of_losing_atomicity()
     {
-        var storage = new StorageOptions { SegmentBytes = 64 << 20, Mode = StorageMode.Memory };
-        var client = new FeedClient(new IndexedCluster(nodes: 1, shards: 4, storage: storage));
-        string keys = string.Concat(Enumerable.Range(0, 50_001).Select(static index => $" k{index}"));
-        client.Cluster.AddFeed("f", "k");
-        client.Run("TORC.CONSISTENCY WRITE ALL", "SET k0 v", "DEL" + keys).ShouldBe("OK OK 1");
-        client.Cluster.AddFeed("g", "k");
-        client.Cluster.AddFeed("h", "k");
-        client.Run("MSET" + keys.Replace(" ", " v ")[2..] + " v").ShouldContain("fewer if their change feeds overlap");
+        FeedClient client = Start();
+        client.Run("TORC.CONSISTENCY WRITE ALL");
+        client.Run("MSET" + string.Concat(Enumerable.Range(0, 50_001).Select(static index => $" k{index} v")))
+            .ShouldContain("a key counts again for each change feed");
         client.Run("GET k0").ShouldBe("nil");
     }
 
