@@ -41,7 +41,7 @@ public sealed class FeedRunTests
     [Fact]
     public void A_run_passes_and_can_be_replayed()
     {
-        RunPlan plan = PlanOf(seed: 1, Defect.GapNotRecorded);
+        RunPlan plan = RunPlan.Of(1, FeedRuns.Draw(1, Defect.GapNotRecorded), 3 * DurationMicros);
 
         RunResult result = SimulationRun.Run(plan);
 
