@@ -52,6 +52,9 @@ internal static class GeoSubsetCommand
         using var packed = new ByteWriter();
         subset.Pack(packed);
         subset.Dispose();
-        SubsetCommands.Answer(context.Reply, RowKind.SortedSet, packed.Written);
+        if (packed.Length > FullValueLimit.BytesMax)
+            context.Reply.LimitError($"ERR the result has more than {FullValueLimit.BytesMax} bytes; add a COUNT");
+        else
+            SubsetCommands.Answer(context.Reply, RowKind.SortedSet, packed.Written);
     }
 }

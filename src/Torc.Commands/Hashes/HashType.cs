@@ -36,9 +36,12 @@ internal sealed class HashType() : CollectionType(RowKind.Hash, "hash",
 
     public override bool MayBeChunked(ReadOnlySpan<byte> value) => !ElementReader.HasUnindexedExpiries(value);
 
-    public override bool CheckClusterLevel(Request request, ReadOnlySpan<byte> value, ByteWriter reply)
+    public override bool CheckClusterLevel(Request request, ReadOnlySpan<byte> value, ByteWriter reply) =>
+        CheckClusterLevelOfHeader(request, value, reply);
+
+    public override bool CheckClusterLevelOfHeader(Request request, ReadOnlySpan<byte> header, ByteWriter reply)
     {
-        if (!HashHeader.Read(value).IsIndexed
+        if (!HashHeader.Read(header).IsIndexed
             || request.Session?.View.Map is not { Level: < ClusterLevel.IndexedFieldTtls } map)
             return true;
         reply.LimitError("ERR restoring a large hash with field TTLs requires cluster level "

@@ -73,6 +73,7 @@ internal static class SortWindowCommand
     private static List<byte[]> Select(ElementReader elements, SortOptions options)
     {
         (int first, int count) = options.Limit(elements.Remaining);
+        first = count == 0 ? 0 : first; // an empty window keeps nothing, but SORT still checks the numbers
         int direction = options.IsDescending ? -1 : 1;
         var kept = new PriorityQueue<byte[], (double Number, byte[] Name)>(
             Comparer<(double Number, byte[] Name)>.Create((left, right) => Compare(right.Number, right.Name, left)));

@@ -22,6 +22,9 @@ internal static class GroupAccess
     /// <summary>How many of the entries that were already inline one command moves into blocks.</summary>
     private const int BacklogStepEntries = 16_384;
 
+    /// <summary>Each consumer's records may be in another page, and a command can change only so many pages.</summary>
+    private const int ScatteredStepEntries = 512;
+
     /// <summary>Twice the most bytes that an entry takes in blocks, because an edit may fill half a record.</summary>
     private const int RecordBytesPerMovedEntry = 256;
 
@@ -82,8 +85,10 @@ internal static class GroupAccess
     private static bool MoveToBlocks(scoped in WriteContext context, StreamGroup group)
     {
         int inlineMax = context.Options.Commands.InlinePendingMax;
+        bool isScattered = context.IsPaged && group.Consumers.Length > ScatteredStepEntries;
+        int stepMax = isScattered ? ScatteredStepEntries : BacklogStepEntries;
         // All commands of a transaction share one edit, so each of them moves little.
-        int backlogMax = context.IsInTransaction ? inlineMax + 1 : BacklogStepEntries;
+        int backlogMax = context.IsInTransaction ? inlineMax + 1 : stepMax;
         return group.MoveToBlocks(inlineMax, backlogMax, context.ValueBytesMax / RecordBytesPerMovedEntry);
     }
 

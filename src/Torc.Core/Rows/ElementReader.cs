@@ -138,7 +138,7 @@ public ref struct ElementReader
 
     /// <summary>Whether a hash has field TTLs but is not indexed, so that it can only be stored in one piece.</summary>
     public static bool HasUnindexedExpiries(ReadOnlySpan<byte> packed) =>
-        HasExpiries(packed) && !HashHeader.Read(packed).IsIndexed;
+        HasExpiries(packed) && !(HashHeader.TryRead(ref packed, out HashHeader header) && header.IsIndexed);
 
     /// <summary>Whether elements of this kind have unique names. Other elements are addressed only by rank.</summary>
     internal static bool HasUniqueNames(RowKind kind) =>

@@ -73,7 +73,7 @@ public sealed class PagedCostTests
             foreach (string order in (string[])["ASC", "DESC", "ALPHA", "ALPHA DESC", "BY nosort", "BY nosort DESC"])
             {
                 RunOnBoth($"SORT {key} {order} LIMIT 13 20");
-                RunOnBoth($"SORT {key} {order} LIMIT 0 0");
+                RunOnBoth($"SORT {key} {order} LIMIT 99999 10");
             }
         }
     }

@@ -11,6 +11,7 @@ namespace Torc.Core.Rows.Streams;
 internal sealed class PendingAudit(long groupsLength)
 {
     private const int GroupBytesMin = 16;
+    private const int BlockBytesMax = 8 << 10; // 128 records of at most 60 bytes, and a header
 
     private readonly List<PendingRecord> _records = [];
     private readonly Queue<Totals> _groups = new();
@@ -19,6 +20,8 @@ internal sealed class PendingAudit(long groupsLength)
 
     public bool TryAccept(in StreamBlock block)
     {
+        if (block.Bytes.Length > BlockBytesMax)
+            return false;
         _records.Clear();
         PendingRecord.ReadBlock(block, _records);
         PendingKey first = _records[0].Key;

@@ -15,8 +15,8 @@ namespace Torc.Node.Clients.Transactions;
 /// </summary>
 /// <remarks>
 /// A value that the transaction created is split here. For a manifest that RENAME, COPY or MOVE has read, the chunks
-/// come from the row's <see cref="TransactionRow.Origin"/>. If the transaction runs again, only the chunks that changed
-/// are sent.
+/// come from the row's <see cref="TransactionRow.Origin"/>, and for an extended string from its own key. If the
+/// transaction runs again, only the chunks that changed are sent.
 /// <para>
 /// Replicas soon delete the tree nodes that no row refers to, unless someone is reading or writing them. Several trees
 /// therefore take turns, and a finished tree is touched regularly until all are finished.
@@ -66,7 +66,7 @@ internal sealed class TransactionChunks(PlanContext context)
             if (manifest.Trees is { } trees)
                 AddTrees(row, trees);
             foreach (ChunkId pending in manifest.AllChunks)
-                Add(new PendingChunk(row, row.Origin, pending, default));
+                Add(new PendingChunk(row, row.Origin ?? row, pending, default));
             return;
         }
         List<ChunkId> chunkIds = [];

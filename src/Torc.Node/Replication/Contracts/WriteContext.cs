@@ -79,7 +79,9 @@ public ref struct WriteContext
     /// <summary>Whether the fields of a large hash may have TTLs (<see cref="HashHeader"/>).</summary>
     public readonly bool MayIndexFieldTtls => _shard.View.Map?.Level >= ClusterLevel.IndexedFieldTtls;
 
-    internal readonly bool MayWritePendingBlocks => _shard.View.Map?.Level >= ClusterLevel.PendingBlocks;
+    /// <summary>Moving pending entries into blocks makes a stream longer, so a full store would refuse XACK.</summary>
+    internal readonly bool MayWritePendingBlocks =>
+        _shard.View.Map?.Level >= ClusterLevel.PendingBlocks && !_shard.Store.IsDiskFull && !_shard.Store.IsMemoryFull;
 
     internal readonly bool IsInTransaction => _mode == WriteMode.Transaction;
 

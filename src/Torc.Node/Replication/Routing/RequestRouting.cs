@@ -225,6 +225,8 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         if (request.NeedsNewerMapThan(shard.View.Map!))
             shard.Placement.AskForMap(from);
         shard.InDoubt.OnForwarded(request);
+        if (request.Kind == CommandKind.Lock && message.Epoch <= shard.View.Map!.EpochOf(message.Partition))
+            shard.HoldLocations.OnForwarded(request);
         Forwarded++;
         if (request.Spec.IsWrite && shard.Now.MonotonicMicros < _refusesWritesUntilMicros)
             shard.Replies.Error(request, PausedError, refused: true);

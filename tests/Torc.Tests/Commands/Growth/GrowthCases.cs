@@ -8,7 +8,7 @@ internal static partial class GrowthCases
 {
     public const string Path = "bench/comparison/growth/cases.txt";
     private const string LinearPrefix = "O(N) ";
-    private const int BatchElements = 100;
+    private const int BatchElements = 25;
 
     private static readonly string[] Lines =
         [.. Repository.Read(Path).Split('\n').Where(static line => line.Length > 0 && line[0] != '#')];

@@ -42,8 +42,6 @@ internal sealed class HoldLocations(ShardForHolds shard)
     {
         CommandSpec spec = request.Spec;
         bool endsLock = HoldCommands.IsRelease(spec);
-        if (endsLock && request is { Session: null, Owner: null })
-            ReleaseIfPassedOn(request, shard.View.Self);
         if (!(endsLock || HoldCommands.IsExtend(spec) || RemoteRunCommand.Is(spec)) || request.Session is null)
             return Router.None;
         (ulong, ulong) id = IdOf(request);
@@ -72,6 +70,13 @@ internal sealed class HoldLocations(ShardForHolds shard)
     {
         if (HoldCommands.IsHold(request.Spec) && shard.View.Map!.Level >= ClusterLevel.StallDetection)
             Release(request, node);
+    }
+
+    /// <summary>Called for a request from a node whose map is not newer, so that nothing can circle.</summary>
+    public void OnForwarded(Request request)
+    {
+        if (HoldCommands.IsRelease(request.Spec))
+            ReleaseIfPassedOn(request, shard.View.Self);
     }
 
     /// <summary>

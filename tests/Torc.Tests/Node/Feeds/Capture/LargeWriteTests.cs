@@ -71,6 +71,7 @@ public sealed class LargeWriteTests
     [InlineData(3, 100)]
     [InlineData(1, 100_000)]
     [InlineData(4, 100_000)]
+    [InlineData(1, 400_000)] // the string is already in chunks
     public void A_string_grows_far_beyond_the_record_size(int nodes, int bytesBefore)
     {
         FeedClient client = Start(nodes, FeedValues.Both, segmentBytes: 1 << 20, StorageMode.Log);
