@@ -106,6 +106,7 @@ def measure_placement(placement: str, sizes: list[int], options: argparse.Namesp
     servers: list[Contender] = [
         Torc("torc", settings.base_port, settings.torc, ["--cluster-port=off", *torc_options], NODES),
         Redis("redis", settings.base_port + PEER_PORT_OFFSET, executable=options.redis_server)]
+    rows: list[Row] = []
     with ExitStack() as stack:
         for server in servers:
             stack.callback(server.end)
@@ -113,7 +114,6 @@ def measure_placement(placement: str, sizes: list[int], options: argparse.Namesp
         built = [build(VALUES[name], sizes, clients) for name in dict.fromkeys(options.load or VALUES)]
         if placement == ON_DISK:
             bulk.pipe(servers[0].ports[0], PAGED_LOADS["hashes"].data(BALLAST_BYTES, 1).batches())
-        rows: list[Row] = []
         for sides in built:
             value = sides[0][0].value
             if time.monotonic() > settings.deadline:
@@ -122,7 +122,7 @@ def measure_placement(placement: str, sizes: list[int], options: argparse.Namesp
             rows += (Row(value.name, case.line, case.is_linear, *time_case(case, sides, settings.seconds))
                      for case in value.cases)
             tell(f"{placement}: {value.name} is measured")
-        return rows
+    return rows
 
 
 def connect(stack: ExitStack, server: Contender) -> Client:
@@ -157,5 +157,5 @@ def time_case(case: Case, sides: list[list[Subject]], seconds: float) -> list[La
                     errors[number] = outcome
                 else:
                     found.append(outcome)
-    return [Latencies([] if error else list(map(statistics.median, found)), error)
+    return [Latencies([] if error else [statistics.median(each) for each in found], error)
             for found, error in zip(samples, errors)]

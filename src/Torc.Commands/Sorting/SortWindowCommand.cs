@@ -3,7 +3,6 @@ using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
-using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Sorting;
 

@@ -43,7 +43,7 @@ internal sealed class StartBarrier(ShardForFeeds shard, CatchUp catchUp)
             return; // more writes may still begin, and the barrier must wait for them too
         if (_epoch != request.Epoch)
             Reset(request.Epoch);
-        _isDrained = _isDrained || IsDrained();
+        _isDrained = (_isDrained && request.Step == BarrierStep.Pull) || IsDrained();
         if (!_isDrained || (request.Step == BarrierStep.Pull && !TryPull(map)))
             return;
         BarrierMessage reply = request with { Shard = (ushort)shard.Index, Shards = (ushort)shard.ShardCount };

@@ -15,6 +15,7 @@ internal sealed class StartTask(ShardForFeeds shard, FeedDefinition feed) : Feed
 
     private readonly Dictionary<ushort, bool[]> _confirmed = []; // by node and shard
     private BarrierMessage _request;
+    private ulong _drainedOnceEpoch;
 
     public void OnConfirmed(ushort node, in BarrierMessage reply)
     {
@@ -43,7 +44,9 @@ internal sealed class StartTask(ShardForFeeds shard, FeedDefinition feed) : Feed
         }
         if (_request.Step == BarrierStep.Pull)
             return true;
-        BeginStep(epoch, BarrierStep.Pull);
+        // A shard that has drained early may since have got hints from one that was still in its grace period.
+        BeginStep(epoch, _drainedOnceEpoch == epoch ? BarrierStep.Pull : BarrierStep.Drain);
+        _drainedOnceEpoch = epoch;
         return false;
     }
 
