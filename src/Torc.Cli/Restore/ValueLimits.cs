@@ -3,7 +3,6 @@ using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
-using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Rows;
 using Torc.Protocols.Resp;
 
