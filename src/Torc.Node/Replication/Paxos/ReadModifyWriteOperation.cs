@@ -201,7 +201,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     protected override void OnEnded()
     {
         if (IsStarving)
-            Shard.ForQuorum.StarvedKeys.EndPauses(_partition, DbKeyHash);
+            Shard.StarvedKeys.EndPauses(_partition, DbKeyHash);
     }
 
     protected override void OnStart()

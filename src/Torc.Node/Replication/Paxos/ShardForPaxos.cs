@@ -29,6 +29,7 @@ internal sealed class ShardForPaxos(Shard shard) : ShardCore(shard)
     public InDoubtRequests InDoubt => Shard.InDoubt; // assigns request IDs and tracks those that may still run
     public OneRoundCommands OneRound => Shard.OneRound; // atomic updates that take a single round trip
     public Promises Promises => Shard.Promises; // Paxos promises to reject older writes of a key
+    public StarvedKeys StarvedKeys => Shard.For.Quorum.StarvedKeys; // the keys whose plain writes pause
     public ChosenVersions ChosenVersions => Shard.ChosenVersions; // versions known to be committed by Paxos
     public ReplacedRequests ReplacedRequests => Shard.ReplacedRequests; // request IDs of overwritten rows
 

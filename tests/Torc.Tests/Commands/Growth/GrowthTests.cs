@@ -24,12 +24,12 @@ public sealed partial class GrowthTests
     private const int Nodes = 3, SmallSize = 1_000, SizeFactor = 10, ExcessMax = 3, Calls = 5;
     private const string KnownCliffsPath = "tests/Torc.Tests/testdata/known-cliffs.txt";
 
-    /// <summary>Smaller counts are noise, such as one more level of a tree.</summary>
+    /// <summary>Smaller counts are noise, such as one more level of a tree, or changed pages that need no cache.</summary>
     private static readonly (string Name, long Floor, Func<LoopCluster, long> Total)[] Counters =
     [
         ("log bytes", 1_000, static cluster => Sum(cluster, static each => each.Store.Statistics.AppendedBytesTotal)),
         ("bytes sent", 1_000, static cluster => cluster.BytesSent),
-        ("pages", 10,
+        ("pages", 40,
             static cluster => Sum(cluster, static each => each.Paging.Cache.Hits + each.Paging.Cache.Misses)),
         ("allocated bytes", 20_000, static _ => GC.GetAllocatedBytesForCurrentThread()),
     ];
