@@ -198,12 +198,21 @@ public sealed partial class PendingFormTests
     {
         foreach (LoopCluster cluster in (LoopCluster[])[_cluster, _model])
         {
-            string length = cluster.Ask(0, "XLEN", "x"); // waits until the stream is loaded
-            byte[] dump = Dumps.ModuleDumps.Dump(cluster[0], "x");
-            Documents.Replies.Ask(cluster[0], [[.. "RESTORE"u8], [.. "x"u8], [.. "0"u8], dump, [.. "REPLACE"u8]])
-                .Text.ShouldBe("OK");
+            string length = cluster.Ask(0, "XLEN", "x");
+            byte[] reply = AwaitBytes(cluster, [.. "DUMP"u8], [.. "x"u8]);
+            byte[] dump = reply[(Array.IndexOf(reply, (byte)'\n') + 1)..^2];
+            AwaitBytes(cluster, [.. "RESTORE"u8], [.. "x"u8], [.. "0"u8], dump, [.. "REPLACE"u8])
+                .ShouldBe("+OK\r\n"u8.ToArray());
             cluster.Ask(0, "XLEN", "x").ShouldBe(length);
         }
+    }
+
+    private static byte[] AwaitBytes(LoopCluster cluster, params byte[][] command)
+    {
+        byte[] reply = cluster[0].CallForBytes(command);
+        for (int waitedMs = 0; !cluster[0].IsIdle && waitedMs < 20_000; waitedMs += 20)
+            cluster.Elapse(20);
+        return [.. reply, .. cluster[0].TakeOutputBytes()];
     }
 
     private void CheckReplicas(int nodes, Form form)

@@ -39,9 +39,11 @@ internal sealed class StarvedKeys(ShardForQuorum shard)
         }
     }
 
-    public void OnPauseEnded(in PeerMessage message)
+    public void OnPauseEnded(in PeerMessage message) => Remove(new ByteReader(message.Body).ReadUInt64());
+
+    /// <summary>Ends a pause, because an update's row has arrived, or the update has ended without one.</summary>
+    public void Remove(ulong dbKeyHash)
     {
-        ulong dbKeyHash = new ByteReader(message.Body).ReadUInt64();
         if (!MustPause(dbKeyHash))
             return;
         _pauses[dbKeyHash % Slots] = (dbKeyHash, shard.Now.MonotonicMicros);

@@ -230,6 +230,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
         OneRoundOperation? proposer = shard.OneRound.ProposerOf(key);
         ApplyResult applied = shard.ApplyReplicated(key, write.Delta, finished);
         proposer?.OnPeerWrite(write.Delta, applied);
+        if (applied.IncludesWrite && write.Delta.HasRequestIds)
+            shard.StarvedKeys.Remove(Promises.DbKeyHashOf(key));
         if (applied is { Outcome: ApplyOutcome.Applied, IncludesWrite: false })
         {
             WriteStatus status = StatusOfOlder(key, write.Delta, finished);
