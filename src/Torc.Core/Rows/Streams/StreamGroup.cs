@@ -227,7 +227,8 @@ public sealed class StreamGroup : IDisposable
         (Indexed.Covers(id) ? Indexed.FindFrom(id, consumer) : null) ?? Inline.FindFrom(id, consumer);
 
     /// <summary>
-    /// Returns the pending entries from an ID on, of one consumer or of all. The caller may change the group meanwhile.
+    /// Returns the pending entries from an ID on, of one consumer or of all. The group may change while
+    /// the caller iterates.
     /// </summary>
     public IEnumerable<PendingEntry> PendingFrom(StreamId id, int? consumer = null)
     {
@@ -242,7 +243,7 @@ public sealed class StreamGroup : IDisposable
 
     /// <summary>
     /// Returns the released entries in the order of their release, and then those that have been idle for a given time,
-    /// the longest first. The caller must not change the group meanwhile.
+    /// the longest first. The group must not change while the caller iterates.
     /// </summary>
     public IEnumerable<PendingEntry> IdleEntries(long idleMs, long nowMs)
     {

@@ -15,7 +15,7 @@ namespace Torc.Node.Replication.Expiry;
 /// so each step is an ordinary update that removes a few, and only a few steps run in one turn of the shard.
 /// </summary>
 /// <remarks>
-/// The queue entry of a hash stays in the Blocked lane meanwhile, whose passes retry a step that has failed. Those
+/// While a step runs, the hash keeps its queue entry in the Blocked lane, whose passes retry a failed step. Those
 /// passes are too far apart to continue a step that has succeeded, so this class has its own queue for that.
 /// </remarks>
 internal sealed class FieldSteps(ShardForExpiry shard) : IRequestOwner

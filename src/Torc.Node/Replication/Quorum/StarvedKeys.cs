@@ -5,7 +5,7 @@ namespace Torc.Node.Replication.Quorum;
 /// <summary>
 /// The keys on which another node's update has been preempted several times. A plain write takes one round trip and
 /// ignores older promises, so a stream of them would preempt every attempt of an update or a retried SET until it timed
-/// out. This node's plain writes of such a key therefore pause until that update has ended, or briefly at most.
+/// out. This node's plain writes of such a key therefore pause briefly, until the update writes or ends.
 /// </summary>
 internal sealed class StarvedKeys(ShardForQuorum shard)
 {
