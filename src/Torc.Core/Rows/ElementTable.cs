@@ -318,7 +318,10 @@ public ref struct ElementTable
             int length = packed.Length - start;
             if (length > 0 && (_kind == RowKind.SortedSet || (isNew && _large.Elements.IsOrderedByName)))
             {
-                splices.Add(new Splice(_large.Elements.InsertionPoint(element.Score, Name(slot)).Offset, 0, start, length));
+                long offset = SlotCount >= IndexedSlotsMin
+                    ? _large.Elements.BulkInsertionOffset(element.Score, Name(slot))
+                    : _large.Elements.InsertionPoint(element.Score, Name(slot)).Offset;
+                splices.Add(new Splice(offset, 0, start, length));
                 length = 0;
             }
             else if (isNew)
@@ -329,7 +332,7 @@ public ref struct ElementTable
             if (!isNew)
                 splices.Add(new Splice(_large.Elements.OffsetOfLocation(element.OldLocation), element.OldLength, start, length));
         }
-        Splice.AddToEdit(edit, _large.Elements, splices, packed.Written);
+        Splice.AddToEdit(edit, _large.Elements, splices, packed);
         if (_kind == RowKind.Hash)
             CollectDeadlines();
         if (_header.IsIndexed || !_buffers.Deadlines.IsEmpty)

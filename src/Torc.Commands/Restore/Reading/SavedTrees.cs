@@ -7,8 +7,8 @@ namespace Torc.Commands.Restore.Reading;
 
 /// <summary>
 /// A paged value in a backup: a large collection that is stored as tree nodes plus a journal of later edits. Opening it
-/// replays the journal, so it holds the changed tree nodes in memory, as the server did, along with a small cache. All
-/// other nodes are read from the logs on demand, on one thread at a time.
+/// replays the journal, so it holds the changed tree nodes or their edits in memory, as the server did, along with a
+/// small cache. All other nodes are read from the logs on demand, on one thread at a time.
 /// </summary>
 public sealed class SavedTrees : IPagedContent, INodeSource
 {
@@ -19,6 +19,7 @@ public sealed class SavedTrees : IPagedContent, INodeSource
     private readonly SavedChunks _chunks;
     private readonly NodeCache _cache = new(new PagingOptions().Shape);
     private readonly Dictionary<ChunkId, byte[]> _changed = [];
+    private readonly Dictionary<ChunkId, (ChunkId Base, LeafEdit Edits)> _edited = [];
     private TreeRoots _roots = null!;
 
     private SavedTrees(LargeRow row, SavedChunks chunks)
@@ -102,7 +103,12 @@ public sealed class SavedTrees : IPagedContent, INodeSource
             }
             INodeSequence changed = _row.Replay!.Freeze(_row.Manifest!).Nodes;
             for (; changed.MoveNext(); _cache.EvictDownTo(CacheBytes))
-                _changed[changed.Id] = changed.Bytes.ToArray();
+            {
+                if (changed.Origin is { } origin)
+                    _edited[changed.Id] = origin;
+                else
+                    _changed[changed.Id] = changed.Bytes.ToArray();
+            }
             _roots = changed.Roots;
             return true;
         }
@@ -126,7 +132,18 @@ public sealed class SavedTrees : IPagedContent, INodeSource
 
     private bool Exists((NodeAddress Address, byte[]? Bytes) node) => node.Address.Level > 0
         ? node.Bytes is not null
-        : _changed.ContainsKey(node.Address.Id) || _chunks.HasNode(node.Address.Id);
+        : _changed.ContainsKey(node.Address.Id) || _edited.ContainsKey(node.Address.Id)
+            || _chunks.HasNode(node.Address.Id);
 
-    private byte[]? Find(ChunkId node) => _changed.GetValueOrDefault(node) ?? _chunks.FindNode(node);
+    private byte[]? Find(ChunkId node)
+    {
+        if (!_edited.TryGetValue(node, out (ChunkId Base, LeafEdit Edits) origin))
+            return _changed.GetValueOrDefault(node) ?? _chunks.FindNode(node);
+        if (_chunks.FindNode(origin.Base) is not { } stored)
+            return null;
+        using var leaf = new ByteWriter();
+        leaf.Write(stored);
+        origin.Edits.Apply(leaf, 0);
+        return leaf.Written.ToArray();
+    }
 }

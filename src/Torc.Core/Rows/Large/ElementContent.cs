@@ -45,6 +45,10 @@ internal abstract class ElementContent : LargeContent
     /// </summary>
     public abstract (int Rank, long Offset) InsertionPoint(double score, scoped ReadOnlySpan<byte> name);
 
+    /// <summary>The offset for one of many new elements, whose pages would push all others out of a cache.</summary>
+    public virtual long BulkInsertionOffset(double score, scoped ReadOnlySpan<byte> name) =>
+        InsertionPoint(score, name).Offset;
+
     /// <summary>
     /// Like the other overload, for a key of <see cref="NameOrder.KeyOf"/>. The key of a deadline can also be found in
     /// a hash whose fields are in insertion order.

@@ -63,7 +63,7 @@ public sealed class LargeRow : LargeValue
     public long MemoryBytes => Content.MemoryBytes + _flattened.Capacity + (Journal?.EncodedBytes ?? 0)
         + (DifferenceLog?.Bytes ?? 0)
         + (Unsorted?.MemoryBytes ?? 0)
-        + (Paged is { } paged ? PagedOverheadBytes + paged.DirtyBytes + paged.PinnedBytes : 0);
+        + (Paged is { } paged ? PagedOverheadBytes + paged.HeldBytes + paged.PinnedBytes : 0);
 
     /// <summary>
     /// The encoded row up to its first element. It can be decoded as a row whose value is only a header.

@@ -13,15 +13,15 @@ internal readonly record struct Splice(long Offset, int Removed, int Start, int 
     /// Adds the splices to an edit in offset order. At equal offsets, insertions come before removals, and are ordered
     /// by the collection's sort order if it has one, or else as they were added.
     /// </summary>
-    public static void AddToEdit(LargeEdit edit, ElementContent content, List<Splice> splices, ReadOnlySpan<byte> packed)
+    public static void AddToEdit(LargeEdit edit, ElementContent content, List<Splice> splices, ByteWriter packed)
     {
         if (splices.Count > 1)
             Sort(content, splices, packed);
         foreach (Splice splice in splices)
-            edit.Replace(splice.Offset, splice.Removed, packed.Slice(splice.Start, splice.Length));
+            edit.Replace(splice.Offset, splice.Removed, packed.Written.Slice(splice.Start, splice.Length));
     }
 
-    private static void Sort(ElementContent content, List<Splice> splices, ReadOnlySpan<byte> packed)
+    private static void Sort(ElementContent content, List<Splice> splices, ByteWriter packed)
     {
         if (splices.Count == 2 && splices[0].Offset != splices[1].Offset)
         {
@@ -29,14 +29,14 @@ internal readonly record struct Splice(long Offset, int Removed, int Start, int 
                 splices.Reverse();
             return;
         }
-        byte[] names = content.Kind == RowKind.SortedSet || content.IsOrderedByName ? packed.ToArray() : [];
+        bool hasOrder = content.Kind == RowKind.SortedSet || content.IsOrderedByName;
         splices.Sort((left, right) =>
         {
             int order = left.Offset.CompareTo(right.Offset);
             if (order == 0)
                 order = left.Removed.CompareTo(right.Removed);
-            if (order == 0 && names.Length > 0 && left.Length > 0)
-                order = Compare(content.Kind, names.AsSpan(left.Start), names.AsSpan(right.Start));
+            if (order == 0 && hasOrder && left.Length > 0)
+                order = Compare(content.Kind, packed.Written[left.Start..], packed.Written[right.Start..]);
             return order != 0 ? order : left.Start.CompareTo(right.Start);
         });
     }

@@ -5,8 +5,7 @@ namespace Torc.Core.Rows.Trees;
 /// cache miss would leave garbage that only a full collection frees.
 /// </summary>
 /// <remarks>
-/// A returned array is reused only after <see cref="EndTurn"/>, when the shard has finished its current batch of
-/// requests, because a command handler may still be reading it.
+/// An array that a command handler may still be reading is reused only after <see cref="EndEpoch"/>.
 /// </remarks>
 /// <param name="unit">Array lengths are multiples of this.</param>
 /// <param name="itemBytes">The size of one item.</param>
@@ -22,21 +21,25 @@ internal sealed class BufferPool<T>(int unit, int itemBytes)
     public T[] Rent(int length)
     {
         int size = (length + unit - 1) / unit;
-        if (size > SizeClasses || !_free[size].TryPop(out T[]? array))
+        // An array of the next size is better than a new one, which the garbage collector would have to promote.
+        if (size >= SizeClasses || !(_free[size].TryPop(out T[]? array) || _free[size + 1].TryPop(out array)))
             return new T[size * unit];
         Bytes -= (long)array.Length * itemBytes;
         return array;
     }
 
-    public void Return(T[] array, long bytesMax)
+    public void Return(T[] array, long bytesMax, bool mayBeInUse)
     {
-        if (array.Length > SizeClasses * unit || (Bytes > bytesMax && !TryDropFromFullest()))
+        if (array.Length >= SizeClasses * unit || (Bytes > bytesMax && !TryDropFromFullest()))
             return;
-        _returned.Add(array);
+        if (mayBeInUse)
+            _returned.Add(array);
+        else
+            _free[array.Length / unit].Push(array);
         Bytes += (long)array.Length * itemBytes;
     }
 
-    public void EndTurn()
+    public void EndEpoch()
     {
         foreach (T[] array in _returned)
         {

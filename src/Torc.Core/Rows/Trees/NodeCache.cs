@@ -5,7 +5,8 @@ namespace Torc.Core.Rows.Trees;
 /// <summary>
 /// Caches the clean B+ tree nodes of a shard's disk-backed collections, with clock eviction. Nodes are immutable and
 /// content-addressed, so any of them can be evicted at any time, and none is ever stale. Dirty nodes belong to their
-/// trees. A turn is one batch of requests that the shard handles under its lock.
+/// trees, except for the leaves that can be rebuilt (<see cref="TreeNode.Base"/>), which are cached without an ID.
+/// An epoch ends with each of the shard's turns, and before each write outside a transaction.
 /// </summary>
 public sealed class NodeCache(TreeShape shape)
 {
@@ -13,24 +14,37 @@ public sealed class NodeCache(TreeShape shape)
     private const int PoolShareDivisor = 32;
     private const long PooledBytesMax = 4 << 20;
 
-    /// <summary>A turn that evicts more than the cache size divided by this number is treated as a scan.</summary>
+    /// <summary>
+    /// An epoch is treated as a scan once it has evicted more than the cache size divided by this number, either for
+    /// consecutive leaves or from the nodes that it has used itself.
+    /// </summary>
     private const int ScanShareDivisor = 4;
     private const long ScanBytesMax = 8 << 20;
     private const int ScannedLeavesKept = 16;
 
+    /// <summary>
+    /// An eviction passes over this many nodes of the current epoch, because a write reads its leaves again to change
+    /// them.
+    /// </summary>
+    private const int SparedNodesMax = 32;
+    private const int IdleVisitsMax = 4_096;
+
     private readonly Dictionary<ChunkId, TreeNode> _byId = [];
-    private readonly Queue<ChunkId> _scanned = new();
+    private readonly Queue<TreeNode> _scanned = new();
     private readonly List<TreeNode> _clock = [];
     private readonly BufferPool<byte> _buffers = new(Math.Min(BufferUnitBytes, shape.LeafBytesMax), 1);
     // ChildBytes also counts the node that a reference points to, so the reference alone is estimated as half.
     private readonly BufferPool<NodeRef> _branches = new(shape.ChildrenMax / 4, TreeNode.ChildBytes / 2);
-    private long _nodeBytes;
-    private long _turnEvictedBytes;
+    private long _epochEvictedBytes;
     private int _hand;
+    private int _idleHand;
 
     public TreeShape Shape => shape;
 
-    public long Bytes => _nodeBytes + _buffers.Bytes + _branches.Bytes;
+    public long Bytes => NodeBytes + _buffers.Bytes + _branches.Bytes;
+
+    /// <summary>The memory without the pools of free buffers.</summary>
+    public long NodeBytes { get; private set; }
 
     public long BytesMax { get; private set; } = long.MaxValue;
 
@@ -58,29 +72,64 @@ public sealed class NodeCache(TreeShape shape)
     public long Hits { get; internal set; }
 
     /// <summary>Leaves that had to be read from the log.</summary>
-    public long Misses { get; private set; }
+    public long Misses { get; internal set; }
 
     public long Evictions { get; private set; }
 
+    /// <summary>The edits that leaves have recorded (<see cref="LeafEdit"/>).</summary>
+    public long Edits { get; internal set; }
+
     /// <summary>How the currently running code handles nodes that are not in memory.</summary>
     public NodeAccess Access { get; set; }
+
+    /// <summary>Counts the calls of <see cref="BeginEpoch"/>.</summary>
+    internal int Epoch { get; private set; }
+
+    /// <summary>The buffer in which a leaf is rebuilt.</summary>
+    internal ByteWriter Scratch { get; } = ByteWriter.Small();
+
+    private long PooledMax => Math.Min(BytesMax / PoolShareDivisor, PooledBytesMax);
 
     /// <summary>Evicts nodes down to a new limit. No span of a node may be in use.</summary>
     public void EvictDownTo(long bytesMax)
     {
         BytesMax = bytesMax;
-        Trim();
-        _turnEvictedBytes = 0;
+        BeginEpoch();
+        Trim(isConsecutive: false);
+    }
+
+    /// <summary>Lets the buffers of all evicted nodes be reused. No span of a node may be in use.</summary>
+    public void BeginEpoch()
+    {
+        Epoch++;
+        _epochEvictedBytes = 0;
         _scanned.Clear();
-        _buffers.EndTurn();
-        _branches.EndTurn();
+        _buffers.EndEpoch();
+        _branches.EndEpoch();
+    }
+
+    /// <summary>
+    /// Visits some nodes, and evicts the dirty leaves that were not used since their last visit. Such a leaf may no
+    /// longer be part of any tree, and has no ID by which the deletion of its record could remove it.
+    /// </summary>
+    public void EvictIdleDirtyLeaves()
+    {
+        for (int visits = Math.Min(_clock.Count, IdleVisitsMax); visits > 0 && _clock.Count > 0; visits--)
+        {
+            _idleHand = _idleHand + 1 < _clock.Count ? _idleHand + 1 : 0;
+            if (_clock[_idleHand] is not { IsDirty: true } leaf)
+                continue;
+            if (!leaf.IsReferenced)
+                Evict(leaf);
+            leaf.IsReferenced = false;
+        }
     }
 
     /// <summary>Caches a node that has been read.</summary>
     public void Add(ChunkId id, ReadOnlySpan<byte> stored)
     {
         if (!_byId.ContainsKey(id))
-            Decode(id, stored);
+            Decode(id, stored, isConsecutive: false);
     }
 
     public void Remove(ChunkId id)
@@ -104,17 +153,14 @@ public sealed class NodeCache(TreeShape shape)
     internal TreeNode? Find(ChunkId id) => _byId.GetValueOrDefault(id);
 
     /// <summary>Decodes and caches a stored node. Its first byte is 0 for a leaf.</summary>
-    internal TreeNode Decode(ChunkId id, ReadOnlySpan<byte> stored)
+    /// <param name="isConsecutive">Whether the node is next to the leaf that was read last.</param>
+    internal TreeNode Decode(ChunkId id, ReadOnlySpan<byte> stored, bool isConsecutive)
     {
-        // Buffers are not reused within a turn. A scan therefore evicts its own leaves, which are young enough for the
-        // cheapest garbage collection to free them, and leaves the rest of the cache alone.
-        if (_turnEvictedBytes > Math.Min(BytesMax / ScanShareDivisor, ScanBytesMax))
-            NoteScanned(id, isLeaf: stored[0] == 0);
-        Trim(); // trim first, so that the new node cannot be evicted before the caller reads it
+        Trim(isConsecutive); // trim first, so that the new node cannot be evicted before the caller reads it
         TreeNode node;
         if (stored[0] == 0)
         {
-            node = NewLeaf(stored[NodeCodec.HeaderBytes..], spareBytes: 0);
+            node = NewLeaf(stored[NodeCodec.HeaderBytes..]);
             Misses++;
         }
         else
@@ -123,29 +169,81 @@ public sealed class NodeCache(TreeShape shape)
             NodeCodec.ReadBranch(stored, node.ChildRefs);
         }
         Adopt(node, id);
+        NoteRead(node);
         return node;
+    }
+
+    /// <summary>Gives an evicted dirty leaf its elements back.</summary>
+    internal void Restore(TreeNode leaf, ReadOnlySpan<byte> packed, bool isConsecutive)
+    {
+        Check.That(packed.Length == leaf.Size);
+        Trim(isConsecutive);
+        leaf.Bytes = RentBytes(packed.Length);
+        packed.CopyTo(leaf.Bytes.AsSpan(NodeCodec.HeaderBytes));
+        Misses++;
+        Track(leaf);
+        NoteRead(leaf);
+    }
+
+    /// <summary>Lets the cache evict a node that is in memory.</summary>
+    internal void Track(TreeNode node)
+    {
+        node.Slot = _clock.Count;
+        _clock.Add(node);
+        NodeBytes += node.MemoryBytes;
+    }
+
+    internal void Untrack(TreeNode node)
+    {
+        TreeNode last = _clock[^1];
+        last.Slot = node.Slot;
+        _clock[node.Slot] = last;
+        _clock.RemoveAt(_clock.Count - 1);
+        NodeBytes -= node.MemoryBytes;
+    }
+
+    /// <summary>Moves a dirty leaf to another buffer, and returns the change of its memory.</summary>
+    internal int ReplaceBuffer(TreeNode leaf, byte[] bytes)
+    {
+        int growth = bytes.Length - leaf.Bytes!.Length;
+        _buffers.Return(leaf.Bytes, PooledMax, mayBeInUse: false); // a change invalidates the spans of its tree
+        leaf.Bytes = bytes;
+        NodeBytes += leaf.Base is null ? 0 : growth;
+        return growth;
     }
 
     /// <summary>Adds a node to the cache after it has been read from or written to the log.</summary>
     internal void Adopt(TreeNode node, ChunkId id)
     {
+        if (node is { Base: not null, IsEvicted: false })
+            Untrack(node);
         node.Id = id;
-        if (!_byId.TryAdd(id, node))
-        {
-            Release(node);
+        node.Base = null;
+        node.Edits = null;
+        if (node.IsEvicted)
             return;
-        }
-        node.Slot = _clock.Count;
-        _clock.Add(node);
-        _nodeBytes += node.MemoryBytes;
+        if (_byId.TryAdd(id, node))
+            Track(node);
+        else
+            Release(node);
     }
 
-    internal TreeNode NewLeaf(ReadOnlySpan<byte> packed, int spareBytes)
+    internal TreeNode NewLeaf(ReadOnlySpan<byte> packed)
     {
-        byte[] bytes = RentBytes(packed.Length + spareBytes);
+        byte[] bytes = RentBytes(packed.Length);
         packed.CopyTo(bytes.AsSpan(NodeCodec.HeaderBytes));
         IsThrottlingWrites = IsThrottlingWrites || ShouldThrottle(bytes.Length);
-        return new TreeNode(level: 0) { Bytes = bytes, Size = packed.Length };
+        return new TreeNode(level: 0) { Bytes = bytes, Size = packed.Length, Epoch = Epoch };
+    }
+
+    /// <summary>Evicts a clean leaf, and returns a new leaf that has taken over its buffer.</summary>
+    internal TreeNode TakeLeaf(TreeNode clean)
+    {
+        var leaf = new TreeNode(level: 0) { Bytes = clean.Bytes, Size = clean.Size, Epoch = Epoch };
+        Untrack(clean);
+        _byId.Remove(clean.Id);
+        clean.Bytes = null;
+        return leaf;
     }
 
     internal TreeNode NewBranch(int level, int size) => new(level) { Children = RentChildren(size + 1), Size = size };
@@ -157,26 +255,30 @@ public sealed class NodeCache(TreeShape shape)
     /// <summary>Returns the buffer of an uncached node to the pool.</summary>
     internal void Release(TreeNode node)
     {
-        long pooledMax = Math.Min(BytesMax / PoolShareDivisor, PooledBytesMax);
         if (node.Bytes is not null)
-            _buffers.Return(node.Bytes, pooledMax);
+            _buffers.Return(node.Bytes, PooledMax, mayBeInUse: node.Epoch == Epoch);
         else
-            _branches.Return(node.Children!, pooledMax / 2);
+            _branches.Return(node.Children!, PooledMax / 2, mayBeInUse: true); // EndEpoch clears its references
         node.Bytes = null;
         node.Children = null;
     }
 
-    private void NoteScanned(ChunkId id, bool isLeaf)
+    /// <summary>
+    /// The buffers that an epoch has used are not reused within it. A scan therefore evicts its own leaves, which are
+    /// young enough for the cheapest garbage collection to free them, and leaves the rest of the cache alone.
+    /// </summary>
+    private void NoteRead(TreeNode node)
     {
-        if (isLeaf)
-            _scanned.Enqueue(id);
-        if (_scanned.Count > ScannedLeavesKept)
-            Remove(_scanned.Dequeue());
+        if (node.Level > 0 || _epochEvictedBytes <= Math.Min(BytesMax / ScanShareDivisor, ScanBytesMax))
+            return;
+        _scanned.Enqueue(node);
+        if (_scanned.Count > ScannedLeavesKept && _scanned.Dequeue() is { IsEvictable: true } old && old != node)
+            Evict(old);
     }
 
-    private void Trim()
+    private void Trim(bool isConsecutive)
     {
-        while (_clock.Count > 0 && Bytes > BytesMax)
+        for (int spared = 0; _clock.Count > 0 && Bytes > BytesMax;)
         {
             _hand = _hand + 1 < _clock.Count ? _hand + 1 : 0;
             TreeNode node = _clock[_hand];
@@ -185,7 +287,9 @@ public sealed class NodeCache(TreeShape shape)
                 node.IsReferenced = false;
                 continue;
             }
-            _turnEvictedBytes += node.MemoryBytes;
+            if (node.Epoch == Epoch && spared++ < SparedNodesMax)
+                continue;
+            _epochEvictedBytes += isConsecutive || node.Epoch == Epoch ? node.MemoryBytes : 0;
             Evict(node);
             Evictions++;
         }
@@ -193,12 +297,8 @@ public sealed class NodeCache(TreeShape shape)
 
     private void Evict(TreeNode node)
     {
-        TreeNode last = _clock[^1];
-        last.Slot = node.Slot;
-        _clock[node.Slot] = last;
-        _clock.RemoveAt(_clock.Count - 1);
+        Untrack(node);
         _byId.Remove(node.Id);
-        _nodeBytes -= node.MemoryBytes;
         Release(node);
     }
 }

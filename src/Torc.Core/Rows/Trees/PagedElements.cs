@@ -29,7 +29,7 @@ internal sealed class PagedElements : PagedValue
     {
         for (ValuePatch splices = patch; splices.MoveNext();)
         {
-            Main.LoadRange(splices.Offset, splices.Removed);
+            Main.LoadRange(splices.Offset, splices.Removed, splices.Added.Length);
             PackedElement added = default;
             while (IsIndexed && added.MoveNext(RowKind.SortedSet, splices.Added))
                 TreeElements.TryFindIn(Side, 0, added.Name(splices.Added), out _);

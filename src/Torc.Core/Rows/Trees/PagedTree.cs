@@ -86,7 +86,8 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
     }
 
     /// <summary>The last leaf whose first element is not after a key and a name, or else the first leaf.</summary>
-    public Leaf Search(TreeKey key, scoped ReadOnlySpan<byte> name)
+    /// <param name="skipsCache">Do not cache the leaf, which is then valid only until the next read.</param>
+    public Leaf Search(TreeKey key, scoped ReadOnlySpan<byte> name, bool skipsCache = false)
     {
         if (Count == 0)
             return default;
@@ -106,6 +107,8 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
                 else
                     low = middle + 1;
             }
+            if (skipsCache && path.IsAboveLeaves)
+                return path.Peek(low - 1);
             path.Enter(low - 1);
         }
         return path.Leaf;
@@ -157,11 +160,11 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
     }
 
     /// <summary>Reads the leaves that <see cref="Replace"/> will change.</summary>
-    public void LoadRange(long offset, long removed)
+    public void LoadRange(long offset, long removed, int addedBytes = 0)
     {
         if (offset < 0 || removed < 0 || offset > Length - removed)
             throw new PageFaultException(PageFault.Damaged);
-        if (Length == 0)
+        if (Length == 0 || (removed == 0 && offset > 0 && MayInsertUnread(offset, addedBytes)))
             return;
         Leaf first = AtOffset(removed == 0 ? Math.Max(offset - 1, 0) : offset);
         if (offset + removed > first.Offset + first.Packed.Length)
@@ -192,6 +195,35 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         for (; index < children.Length - 1 && offset >= children[index].Length; index++)
             offset -= children[index].Length;
         return index;
+    }
+
+    private bool MayInsertUnread(long offset, int addedBytes)
+    {
+        for (var path = new Path(nodes, ref _root); path.Children is { IsEmpty: false } children;)
+        {
+            long rest = offset - 1 - path.Offset;
+            int index = IndexAt(children, ref rest);
+            if (path.IsAboveLeaves)
+                return MayInsertUnread(children[index], addedBytes);
+            path.Enter(index);
+        }
+        return false;
+    }
+
+    /// <summary>
+    /// An insertion after a leaf's first element needs only the leaf's totals, unless it splits the leaf. That spares
+    /// the other replicas most reads. A stream's totals depend on the content of its blocks.
+    /// </summary>
+    private bool MayInsertUnread(in NodeRef leaf, int addedBytes) => layout.Kind != RowKind.Stream && addedBytes > 0
+        && leaf.Length + addedBytes <= _leafBytesMax && nodes.MayInsertUnread(leaf, addedBytes);
+
+    private void InsertUnread(ref NodeRef leaf, int at, ReadOnlySpan<byte> added)
+    {
+        (int count, ulong sum) = layout.Measure(added);
+        nodes.InsertUnread(ref leaf, at, added, layout.Kind);
+        leaf.Length += added.Length;
+        leaf.Count += count;
+        leaf.HashSum += sum;
     }
 
     private ReadOnlySpan<byte> FirstName(ref NodeRef subtree)
@@ -241,7 +273,11 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         }
         ref NodeRef child = ref children[index];
         (long length, int count, ulong sum) = (child.Length, child.Count, child.HashSum);
-        done = Edit(ref child, offset + leftBias, removed, added, out isAdded);
+        isAdded = node.Level == 1 && leftBias == 1 && MayInsertUnread(child, added.Length);
+        if (isAdded)
+            InsertUnread(ref child, (int)offset + leftBias, added);
+        else
+            done = Edit(ref child, offset + leftBias, removed, added, out isAdded);
         subtree.Length += child.Length - length;
         subtree.Count += child.Count - count;
         subtree.HashSum += child.HashSum - sum;
@@ -299,8 +335,8 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         if (node.Level == 0)
         {
             int split = layout.SplitPoint(node.Packed);
-            right = layout.Summarize(node.Packed[split..]) with { Node = nodes.NewLeaf(node.Packed[split..]) };
-            nodes.Splice(node, split, node.Size - split, default(ReadOnlySpan<byte>));
+            right = layout.Summarize(node.Packed[split..]);
+            right.Node = nodes.SplitLeaf(node, split);
         }
         else
         {
@@ -382,7 +418,22 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
 
         public readonly Leaf Leaf => new(_node.Packed, Rank, Offset, _count);
 
+        public readonly bool IsAboveLeaves => _node.Level == 1;
+
         public void Enter(int index)
+        {
+            SkipTo(index);
+            SetCurrent(_nodes.Get(Children, index));
+        }
+
+        /// <summary>Ends the descent at a leaf, without caching it.</summary>
+        public Leaf Peek(int index)
+        {
+            SkipTo(index);
+            return new Leaf(_nodes.Peek(ref Children[index]), Rank, Offset, _count);
+        }
+
+        private void SkipTo(int index)
         {
             foreach (ref readonly NodeRef before in Children[..index])
             {
@@ -390,7 +441,6 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
                 Offset += before.Length;
             }
             _count = Children[index].Count;
-            SetCurrent(_nodes.Get(ref Children[index], Children[(index + 1)..]));
         }
 
         [MemberNotNull(nameof(_node))]

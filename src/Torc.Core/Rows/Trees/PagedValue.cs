@@ -23,8 +23,11 @@ public abstract class PagedValue
 
     public NodeCache Cache => Nodes.Cache;
 
-    /// <summary>The memory that a checkpoint would free.</summary>
+    /// <summary>The size of the nodes that a checkpoint would write.</summary>
     public long DirtyBytes => Nodes.DirtyBytes;
+
+    /// <summary>The memory that a checkpoint would free.</summary>
+    public long HeldBytes => Nodes.HeldBytes;
 
     /// <summary>The memory that cannot be freed now, such as the nodes of a running checkpoint.</summary>
     public virtual long PinnedBytes => FrozenBytes;
@@ -97,7 +100,8 @@ public abstract class PagedValue
     {
         Check.That(!Nodes.IsDraft && FrozenBytes == 0);
         Nodes.Generation++;
-        FrozenBytes = Nodes.DirtyBytes;
+        FrozenBytes = Nodes.HeldBytes;
+        Nodes.HeldBytes = 0;
         Nodes.DirtyBytes = 0;
         return new TreeSnapshot(this);
     }
@@ -106,6 +110,7 @@ public abstract class PagedValue
     internal virtual Action BeginDraft()
     {
         ((NodeRef, int) main, (NodeRef, int) side) = (Main.State, Side.State);
+        long heldBytes = HeldBytes;
         _dirtyBeforeDraft = DirtyBytes;
         Nodes.Generation++;
         Nodes.IsDraft = true;
@@ -114,6 +119,7 @@ public abstract class PagedValue
             Main.State = main;
             Side.State = side;
             Nodes.DirtyBytes = _dirtyBeforeDraft.Value;
+            Nodes.HeldBytes = heldBytes;
             _dirtyBeforeDraft = null;
             Nodes.Generation--;
             Nodes.IsDraft = false;

@@ -89,6 +89,9 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
     public override (int Rank, long Offset) InsertionPoint(TreeKey key, scoped ReadOnlySpan<byte> name) =>
         InsertionPoint(main, key, name);
 
+    public override long BulkInsertionOffset(double score, scoped ReadOnlySpan<byte> name) =>
+        InsertionPoint(main, main.Layout.KeyOf(score, name), name, skipsCache: !nodes.IsDraft).Offset;
+
     /// <summary>
     /// For a time series, returns the ranks of the sample blocks in the leaf that covers a timestamp.
     /// </summary>
@@ -128,9 +131,10 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
         return 0;
     }
 
-    private static (int Rank, long Offset) InsertionPoint(PagedTree tree, in TreeKey key, scoped ReadOnlySpan<byte> name)
+    private static (int Rank, long Offset) InsertionPoint(
+        PagedTree tree, in TreeKey key, scoped ReadOnlySpan<byte> name, bool skipsCache = false)
     {
-        Leaf leaf = tree.Search(key, name);
+        Leaf leaf = tree.Search(key, name, skipsCache);
         PackedElement element = default;
         int rank = leaf.Rank;
         for (; element.MoveNext(tree.Layout.Kind, leaf.Packed); rank++)

@@ -42,12 +42,13 @@ internal struct NodeRef
 
 /// <summary>
 /// A leaf or a branch in memory. A node is dirty until a checkpoint has stored it. From then on it is immutable and
-/// belongs to the <see cref="NodeCache"/>, which may evict it. An evicted node keeps only its ID.
+/// belongs to the <see cref="NodeCache"/>, which may evict it. An evicted node keeps only its ID. The cache may also
+/// evict a dirty leaf that has a <see cref="Base"/>.
 /// </summary>
 internal sealed class TreeNode(int level)
 {
     /// <summary>The memory of this object and of its entries in the cache's tables.</summary>
-    public const int OverheadBytes = 176;
+    public const int OverheadBytes = 192;
 
     /// <summary>The memory of a <see cref="NodeRef"/> and of the evicted node that it may still point to.</summary>
     public const int ChildBytes = 144;
@@ -70,6 +71,17 @@ internal sealed class TreeNode(int level)
     /// </summary>
     public int Generation { get; set; }
 
+    /// <summary>
+    /// The leaf from which <see cref="Edits"/> rebuild this dirty leaf, or null. It is stored, or the running
+    /// checkpoint will store it, so it stays on disk until the next checkpoint has stored this leaf.
+    /// </summary>
+    public TreeNode? Base { get; set; }
+
+    public LeafEdit? Edits { get; set; }
+
+    /// <summary>The cache's epoch in which the node was last used, so that code may still be reading it.</summary>
+    public int Epoch { get; set; }
+
     /// <summary>The reference bit for the cache's clock eviction.</summary>
     public bool IsReferenced { get; set; }
 
@@ -79,6 +91,11 @@ internal sealed class TreeNode(int level)
     public bool IsDirty => Id.Length == 0;
 
     public bool IsEvicted => Bytes is null && Children is null;
+
+    public bool IsEvictable => !IsEvicted && (!IsDirty || Base is not null);
+
+    /// <summary>The stored node that has to be read if this node is evicted, or the default value if none.</summary>
+    public ChunkId IdToRead => !IsEvicted ? default : Base?.IdToRead ?? Id;
 
     public ReadOnlySpan<byte> Packed => Bytes.AsSpan(NodeCodec.HeaderBytes, Size);
 

@@ -12,7 +12,12 @@ public interface INodeSequence
     /// <summary>Valid once <see cref="MoveNext"/> has returned false.</summary>
     TreeRoots Roots { get; }
 
-    /// <summary>Goes to the next node. The caller must have stored the previous one.</summary>
+    /// <summary>If the node is a stored leaf with some edits, returns that leaf and those edits.</summary>
+    (ChunkId Base, LeafEdit Edits)? Origin => null;
+
+    /// <summary>
+    /// Goes to the next node. The caller must have stored the previous one. After a page fault it can be called again.
+    /// </summary>
     bool MoveNext();
 }
 
@@ -22,11 +27,14 @@ public interface INodeSequence
 /// </summary>
 internal sealed class TreeSnapshot : INodeSequence
 {
+    private const int ReadAheadMax = 16;
+
     private readonly PagedValue _value;
     private readonly (NodeRef Root, int Height) _main, _side;
     private readonly Stack<(TreeNode Node, int NextChild)> _path = new();
-    private readonly ByteWriter _branch = ByteWriter.Small();
+    private readonly ByteWriter _bytes = ByteWriter.Small();
     private TreeNode? _current;
+    private TreeNode? _next;
 
     public TreeSnapshot(PagedValue value)
     {
@@ -39,8 +47,10 @@ internal sealed class TreeSnapshot : INodeSequence
 
     public ChunkId Id { get; private set; }
 
-    public ReadOnlySpan<byte> Bytes =>
-        _current!.Level == 0 ? _current.Bytes.AsSpan(0, NodeCodec.HeaderBytes + _current.Size) : _branch.Written;
+    public ReadOnlySpan<byte> Bytes => _bytes.Written;
+
+    public (ChunkId Base, LeafEdit Edits)? Origin =>
+        _current is { Base: { IsDirty: false } stored, Edits: { } edits } ? (stored.Id, edits) : null;
 
     public TreeRoots Roots => new(RootOf(_main), RootOf(_side));
 
@@ -48,25 +58,50 @@ internal sealed class TreeSnapshot : INodeSequence
     {
         if (_current is not null)
         {
-            _value.FrozenBytes = Math.Max(_value.FrozenBytes - _current.MemoryBytes, 0);
+            int heldBytes = _current.Base is null
+                ? _current.MemoryBytes
+                : TreeNode.OverheadBytes + ((_current.Edits?.Count ?? 0) * LeafEdit.OverheadBytes);
+            _value.FrozenBytes = Math.Max(_value.FrozenBytes - heldBytes, 0);
             _value.Cache.Adopt(_current, Id);
+            _current = null;
         }
-        _current = NextWithCleanChildren();
-        if (_current is null)
+        _next ??= NextWithCleanChildren();
+        if (_next is null)
         {
             _value.FrozenBytes = 0;
-            _branch.Dispose();
+            _bytes.Dispose();
             return false;
         }
-        _branch.Clear();
-        if (_current.Level > 0)
-            NodeCodec.WriteBranch(_branch, _current.Level, _current.ChildRefs);
+        _bytes.Clear();
+        if (_next.Level > 0)
+            NodeCodec.WriteBranch(_bytes, _next.Level, _next.ChildRefs);
+        else
+            WriteLeaf(_next);
+        _current = _next;
+        _next = null;
         Id = ChunkId.Of(Bytes);
         return true;
     }
 
     private static TreeRoot RootOf((NodeRef Root, int Height) tree) =>
         new(new NodeAddress(tree.Root.Id, tree.Height), tree.Root.Length, tree.Root.Count, tree.Root.HashSum);
+
+    /// <summary>A fault also lists the nodes that the next leaves need, so that they are read in parallel.</summary>
+    private void WriteLeaf(TreeNode leaf)
+    {
+        try
+        {
+            _value.Nodes.WriteLeaf(leaf, _bytes);
+        }
+        catch (PageFaultException fault) when (fault.Fault == PageFault.Cold && _path.Count > 0)
+        {
+            (TreeNode parent, int next) = _path.Peek();
+            IEnumerable<ChunkId> following = parent.ChildRefs[next..].ToArray()
+                .Where(static child => child.Node is { Base: not null, IdToRead.Length: > 0 })
+                .Select(static child => child.Node!.IdToRead);
+            throw new PageFaultException(PageFault.Cold, [fault.Nodes[0], .. following.Take(ReadAheadMax)]);
+        }
+    }
 
     private TreeNode? NextWithCleanChildren()
     {

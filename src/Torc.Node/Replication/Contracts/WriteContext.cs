@@ -583,6 +583,8 @@ public ref struct WriteContext
     private PageFaultException? RunOn(PagedValue paged, scoped in PageFaults faults)
     {
         using PageFaults.Scope scope = faults.Enter(paged.Cache, Reply);
+        if (paged.Cache.Access.EarlierReplyBytes is null) // only a transaction can still be reading other nodes
+            paged.Cache.BeginEpoch();
         try
         {
             Request.Spec.OnWrite!(ref this);

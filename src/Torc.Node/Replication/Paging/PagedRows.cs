@@ -17,7 +17,7 @@ namespace Torc.Node.Replication.Paging;
 //
 //   - At a given version, a row has the same bytes on every replica. Its division into nodes is local.
 //   - A manifest is logged only after every node that it reaches (TreeCheckpoint, TreeFetch).
-//   - Only clean nodes are evicted. A checkpoint makes nodes clean.
+//   - A node is evicted only if it is clean, or can be rebuilt from a stored leaf. A checkpoint makes nodes clean.
 //   - A node is deleted only after a complete walk of the row's trees and of all leased (temporarily retained) trees
 //     has not reached it, and nothing has stored or reserved it since that walk began (NodeMarks).
 internal sealed class PagedRows
@@ -29,6 +29,7 @@ internal sealed class PagedRows
 
     private readonly ShardForChunks _shard;
     private readonly ByteWriter _discarded = ByteWriter.Small(); // takes the replies of reads that only prefetch
+    private long _nextIdleEvictionMicros;
 
     public PagedRows(ShardForChunks shard, PagingOptions options, bool isLogDamaged)
     {
@@ -156,6 +157,11 @@ internal sealed class PagedRows
 
     public void OnTick()
     {
+        if (_shard.Now.MonotonicMicros >= _nextIdleEvictionMicros)
+        {
+            _nextIdleEvictionMicros = _shard.Deadline(ChunkSweep.IntervalMs);
+            Cache.EvictIdleDirtyLeaves();
+        }
         Collector.OnTick();
         Scrub.OnTick();
         ColdRecords.Advance();

@@ -21,6 +21,12 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
     /// The cache always gets the budget divided by this number, and up to half of the budget while it is evicting.
     /// </summary>
     private const int CacheDivisor = 8;
+
+    /// <summary>
+    /// The cache's share while it evicts mainly for writes. The more edits fit into memory, the more of them share the
+    /// checkpoint of a leaf.
+    /// </summary>
+    private const int WritingCacheDivisor = 4;
     private const int CommandBudgetDivisor = 4;
 
     /// <summary>
@@ -31,11 +37,14 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
     private const int VisitsPerTurnMax = 16;
     private const int ReleasesMax = 32;
     private const int EvictingMs = 1_000;
+    private const int EditSurplusMax = 4_096;
 
     // Running work, and the memory that it will free.
     private readonly List<(PendingIo Work, long Bytes)> _releases = [];
     private long _reservedBytes;
     private long _evictions;
+    private long _edits;
+    private long _editSurplus; // twice the recent edits, less the recent evictions
     private long _evictingUntilMicros;
     private long _loadWaitsUntilMicros; // until then, extra memory is freed for a row that is waiting to be loaded
     private long _delayedDeadlineMaxMicros;
@@ -130,9 +139,13 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
     {
         if (_evictions != paging.Cache.Evictions)
             _evictingUntilMicros = shard.Deadline(EvictingMs);
+        _editSurplus += (2 * (paging.Cache.Edits - _edits)) - (paging.Cache.Evictions - _evictions);
+        _editSurplus = Math.Clamp(_editSurplus, -EditSurplusMax, EditSurplusMax);
         _evictions = paging.Cache.Evictions;
+        _edits = paging.Cache.Edits;
         bool isLoadWaiting = shard.Now.MonotonicMicros < _loadWaitsUntilMicros;
-        long target = budget - (budget / (isLoadWaiting || IsEvicting ? 2 : CacheDivisor));
+        int evictingDivisor = _editSurplus > 0 ? WritingCacheDivisor : 2;
+        long target = budget - (budget / (isLoadWaiting ? 2 : IsEvicting ? evictingDivisor : CacheDivisor));
         IsReleasingRows = UsedBytes > target;
         if (!IsReleasingRows || shard.View.Map is null)
             return;

@@ -1,3 +1,4 @@
+using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
@@ -107,7 +108,15 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
                 if (!MayContinue)
                     yield break;
             }
-            if (!nodes.MoveNext())
+            bool hasNode;
+            while (Advance(nodes, out hasNode) is { } fault)
+            {
+                foreach (PendingIoWait wait in LoadBase(fault))
+                    yield return wait;
+                if (!MayContinue)
+                    yield break;
+            }
+            if (!hasNode)
                 break;
             if (nodes.Id.Length + owner.Key.Key.Length + ChunkedRows.RecordOverheadBytes / 2 > Shard.RecordBytesMax)
                 yield break;
@@ -131,6 +140,42 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
             Shard.Paging.Conversions++;
         else
             Shard.Paging.Checkpoints++;
+    }
+
+    /// <summary>Goes to the next node, or returns the fault if an evicted leaf has to be rebuilt from disk.</summary>
+    private PageFaultException? Advance(INodeSequence nodes, out bool hasNode)
+    {
+        using var scope = new PageFaults.Scope(Shard.Paging.Cache, new NodeAccess(MayFault: true));
+        try
+        {
+            hasNode = nodes.MoveNext();
+            return null;
+        }
+        catch (PageFaultException fault)
+        {
+            hasNode = false;
+            return fault;
+        }
+    }
+
+    /// <summary>Caches the leaf that a fault asks for, or reports that the row is damaged.</summary>
+    private IEnumerable<PendingIoWait> LoadBase(PageFaultException fault)
+    {
+        foreach (ChunkId following in fault.Nodes.Skip(1))
+            owner.Trees.Load(following, holdsRecordView: false);
+        var search = new ChunkSearch(this, owner.Trees, [.. fault.Nodes.Take(1)]);
+        foreach (PendingIoWait wait in search.Run(storesLocally: true))
+            yield return wait;
+        if (search.Found is [{ } leaf])
+        {
+            Shard.Paging.Cache.Add(fault.Nodes[0], leaf);
+        }
+        else if (MayContinue)
+        {
+            owner.Trees.MissingNode = fault.Nodes.Count > 0 ? fault.Nodes[0] : null;
+            row.Reopen();
+            owner.OnUnreadable();
+        }
     }
 
     /// <summary>

@@ -823,7 +823,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         ApplyResult applied = ApplyHere(newRow, row, changes && _batch.Count == 0 ? Request.WriterClientId : 0);
         if (applied.Outcome != ApplyOutcome.Applied)
         {
-            OnNotApplied(applied);
+            OnNotApplied(applied, newRow);
             return;
         }
         if (_edit is not null && changes && CanBatch && Replicas.Length > 1)
@@ -857,7 +857,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (applied.Outcome == ApplyOutcome.Applied)
             Send(stamp, _row, applied, last: default);
         else
-            OnNotApplied(applied);
+            OnNotApplied(applied, newRow);
         return true;
     }
 

@@ -46,6 +46,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     private LinkedListNode<KeyOperation>? _queueNode;
     private PageFaults _faults;
     private bool _hasReadAhead;
+    private bool _waitsForStore, _waitsForMemory;
 
     public ShardForQuorum Shard { get; } = shard;
 
@@ -193,7 +194,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         IsPooled = IsEnded = false;
         CompletedRead = read;
         _faults = default;
-        _hasReadAhead = false;
+        _hasReadAhead = _waitsForStore = _waitsForMemory = false;
         Request = request;
         Map = Shard.View.Map!;
         DbKeyHash = request.DbKeyHash;
@@ -325,7 +326,13 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
             return;
         IsParked = false;
         CompletedRead = finished ?? CompletedRead;
-        if (IsStillHere())
+        if (!IsStillHere())
+            return;
+        _waitsForStore &= Shard.Store.IsThrottling;
+        _waitsForMemory &= Shard.Paging.Memory.IsFull;
+        if (_waitsForStore || _waitsForMemory)
+            Park(null);
+        else
             OnResume(finished);
     }
 
@@ -348,6 +355,17 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         Shard.Park(this, cold);
         if (Shard.Locks.HolderOf(DbKeyHash) is not null)
             ClaimKey();
+    }
+
+    /// <summary>
+    /// Parks a stalled write until writers are no longer slowed down. Otherwise its handler, which may be expensive,
+    /// would run again after every write to the log.
+    /// </summary>
+    protected void ParkWhileThrottled()
+    {
+        _waitsForStore = Shard.Store.IsThrottling;
+        _waitsForMemory = Shard.Paging.Memory.IsFull;
+        Park(null);
     }
 
     /// <summary>The misses so far on pages of a large collection that is only partly in memory.</summary>

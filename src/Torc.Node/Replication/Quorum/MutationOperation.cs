@@ -325,7 +325,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         Shard.Rows.WriterClientId = 0;
         if (applied.Outcome != ApplyOutcome.Applied)
         {
-            OnNotApplied(applied);
+            OnNotApplied(applied, delta);
             return;
         }
         if (Request.SenderVersion.IsNone) // otherwise the sender has issued it
@@ -394,8 +394,13 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         _earlierReply.Write(_reply.Written);
     }
 
-    protected void OnNotApplied(in ApplyResult applied)
+    protected void OnNotApplied(in ApplyResult applied, in RowView delta)
     {
+        if (applied.Outcome == ApplyOutcome.Stalled && delta.Large is LargeEdit)
+        {
+            ParkWhileThrottled();
+            return;
+        }
         if (applied.Outcome == ApplyOutcome.RejectedByPromise)
         {
             OnSuperseded(applied.Winner);
