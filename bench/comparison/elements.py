@@ -1,8 +1,9 @@
 """The `elements` scenario: memory, log bytes and peer traffic per update, and restart time, for a million elements.
 
 Torc and Redis hold the same collection at the same time. Memory is the growth from a small collection to the full one.
-Byte counts barely vary and are measured once. Restart time is the median time from process start until an element can
-be read, with the files in the page cache."""
+Byte counts are measured once. A short run either misses the occasional checkpoint or is dominated by it, so the log is
+also measured over a million updates. Restart time is the median time from process start until an element can be read,
+with the files in the page cache."""
 import re
 import signal
 import socket
@@ -21,6 +22,7 @@ from comparison.units import command, connect
 ELEMENTS = 1_000_000
 BATCH = 1_000
 UPDATES = 10_000
+SUSTAINED_UPDATES = 1_000_000
 PIPELINE = 16
 STEP = 7_919  # the stride between updated elements, which spreads the updates over the collection
 SETTLE_S = 20  # after a burst, Torc writes a checkpoint, deletes the previous one's chunks, and collects garbage
@@ -33,6 +35,7 @@ KEY = b"large"
 NUMBER_BYTES = 9  # the digits in an element's name, which has 11 bytes with its prefix
 VALUE_BYTES = 16
 LOG_BYTES_MAX = 200
+SUSTAINED_LOG_BYTES_MAX = 400
 RESTART_S_MAX = 3.0
 TORC, REDIS = "torc everysec", "redis everysec"
 
@@ -99,6 +102,7 @@ class ElementFigures:
     log_bytes_an_update: float
     peer_bytes_an_update: float
     restart_s: float
+    sustained_log_bytes: float
 
 
 def measure_all(settings: Any) -> dict[str, dict[str, ElementFigures]]:
@@ -134,7 +138,8 @@ def measure(kind: Kind, settings: Any) -> dict[str, ElementFigures]:
             contender.name: ElementFigures(
                 (after[at][0] - before[at][0]) / (ELEMENTS - BATCH), (after[at][1] - before[at][1]) / (ELEMENTS - BATCH),
                 logs[at], float("nan"),
-                statistics.median(restart_seconds(contender.processes[0], kind) for _ in range(RESTARTS)))
+                statistics.median(restart_seconds(contender.processes[0], kind) for _ in range(RESTARTS)),
+                sustained_log_bytes(contender, kind))
             for at, contender in enumerate(contenders)}
     finally:
         for contender in contenders:
@@ -194,6 +199,21 @@ def log_bytes_an_update(contender: Any, kind: Kind) -> float:
     return (log_bytes(contender) - before) / UPDATES
 
 
+def sustained_log_bytes(contender: Any, kind: Kind) -> float:
+    """Starts the server again, and ends it afterward."""
+    server = contender.processes[0]
+    server.start()
+    wait_for_element(server, kind)
+    time.sleep(METRICS_LAG_S)
+    before = log_bytes(contender)
+    for start in range(UPDATES, UPDATES + SUSTAINED_UPDATES, UPDATES):
+        update(server.port, kind, ELEMENTS, start)
+    time.sleep(METRICS_LAG_S)
+    written = log_bytes(contender) - before
+    server.end(signal.SIGKILL)
+    return written / SUSTAINED_UPDATES
+
+
 def log_bytes(contender: Any) -> float:
     port = contender.ports[0]
     if contender.name == REDIS:
@@ -213,10 +233,14 @@ def number_in(text: bytes, pattern: bytes) -> float:
     return sum(map(float, found))
 
 
+def wait_for_element(server: Any, kind: Kind) -> None:
+    server.wait_until(lambda: kind.read_reply in ask(server.port, kind.read_command), "serving an element")
+
+
 def restart_seconds(server: Any, kind: Kind) -> float:
     began = time.monotonic()
     server.start()
-    server.wait_until(lambda: kind.read_reply in ask(server.port, kind.read_command), "serving an element")
+    wait_for_element(server, kind)
     seconds = time.monotonic() - began
     server.end(signal.SIGKILL)
     return seconds
@@ -232,5 +256,6 @@ def verdicts(kind: Kind, figures: dict[str, ElementFigures]) -> list[str]:
         goals.append((f"≤ {kind.overhead_bytes_max:g} bytes overhead",
                       own.bytes_an_element - kind.payload_bytes <= kind.overhead_bytes_max))
     goals.append((f"log and peer < {LOG_BYTES_MAX}", max(own.log_bytes_an_update, own.peer_bytes_an_update) < LOG_BYTES_MAX))
+    goals.append((f"sustained log ≤ {SUSTAINED_LOG_BYTES_MAX}", own.sustained_log_bytes <= SUSTAINED_LOG_BYTES_MAX))
     goals.append((f"restart ≤ {RESTART_S_MAX:g} s", own.restart_s <= RESTART_S_MAX))
     return [f"{what}: {'met' if is_met else 'MISSED'}" for what, is_met in goals]

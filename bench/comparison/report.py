@@ -80,9 +80,11 @@ def print_elements(figures):
         own, other = (figures[kind.name][name] for name in (elements.TORC, elements.REDIS))
         rows.append([
             kind.name, str(kind.payload_bytes), f"{own.bytes_an_element:.1f} / {other.bytes_an_element:.1f}", f"{own.bytes_an_element / other.bytes_an_element:.2f}",
-            f"{own.file_bytes_an_element:.1f}", f"{own.log_bytes_an_update:.0f} / {other.log_bytes_an_update:.0f}", f"{own.peer_bytes_an_update:.0f}",
+            f"{own.file_bytes_an_element:.1f}", f"{own.log_bytes_an_update:.0f} / {other.log_bytes_an_update:.0f}",
+            f"{own.sustained_log_bytes:.0f} / {other.sustained_log_bytes:.0f}", f"{own.peer_bytes_an_update:.0f}",
             f"{own.restart_s:.2f} / {other.restart_s:.2f}", ", ".join(elements.verdicts(kind, figures[kind.name]))])
-    print_table(["", "payload", "bytes an element", "ratio", "of them with a file behind", "log bytes an update", "to each peer", "restart s", "goals"], rows)
+    print_table(["", "payload", "bytes an element", "ratio", "of them with a file behind", "log bytes an update", "sustained",
+                 "to each peer", "restart s", "goals"], rows)
 
 
 def elements_json(figures):

@@ -271,6 +271,7 @@ MAIN_LOADS = {
     STRINGS: Load(Strings), "hashes": Load(Hashes), "sets": Load(Sets), "sorted-sets": Load(SortedSets),
     "lists": Load(Lists), "streams": Load(Streams), "series": Load(Series)}
 MID_SIZES = {"16kb": 16 << 10, "256kb": 256 << 10, "2mb": 2 << 20}
-LOADS = MAIN_LOADS | {
+LARGE_LOADS = {"sorted-sets-75mb": Load(SortedSets, key_bytes=75 * 10**6)}
+LOADS = MAIN_LOADS | LARGE_LOADS | {
     f"{name}-{size}": Load(MAIN_LOADS[name].kind, key_bytes)
     for name in ("hashes", "lists") for size, key_bytes in MID_SIZES.items()}

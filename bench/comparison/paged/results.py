@@ -30,6 +30,7 @@ class Figures:
 
     samples: dict[str, list[Sample]] = field(default_factory=lambda: {READS: [], WRITES: []})
     loading_s: float = 0
+    loading_cpu_us: float = 0
     loading_peak_bytes: int = 0
     peak_bytes: int = 0
     loaded_disk_bytes: int = 0
@@ -88,7 +89,8 @@ def size_row(load: str, servers: dict[str, Figures], limit_bytes: int) -> list[s
 
     return [
         title(load, servers), each("peak_bytes", MB), judged(servers[TORC].peak_bytes / limit_bytes, "memory"),
-        each("loading_peak_bytes", MB), each("loading_s", 1), each("loaded_disk_bytes", MB), each("disk_bytes", MB)]
+        each("loading_peak_bytes", MB), each("loading_s", 1), each("loading_cpu_us", 1),
+        each("loaded_disk_bytes", MB), each("disk_bytes", MB)]
 
 
 def print_tables(results: Results, setup: str, limit_bytes: int) -> None:
@@ -100,8 +102,8 @@ def print_tables(results: Results, setup: str, limit_bytes: int) -> None:
             [rate_row(results, load, operation) for load in results])
     print(f"\n### {PAGED}: memory and disk\n")
     report.print_table(
-        ["load", "peak MiB", "against maxmemory", "peak while loading, MiB", "loading s", "disk after loading, MiB",
-         "disk after the writes, MiB"],
+        ["load", "peak MiB", "against maxmemory", "peak while loading, MiB", "loading s", "CPU µs/element",
+         "disk after loading, MiB", "disk after the writes, MiB"],
         [size_row(load, servers, limit_bytes) for load, servers in results.items()])
     restarts = {load: restart for load, servers in results.items() if (restart := servers[TORC].restart)}
     if restarts:

@@ -66,6 +66,7 @@ class Side:
     settings: Settings
     figures: Figures = field(default_factory=Figures)
     busy: float = 0
+    cpu_s_before_loading: float = 0
 
     def attempt(self, step: Callable[..., None], *arguments: str) -> None:
         if self.figures.failure:
@@ -102,11 +103,14 @@ class Side:
 
     def fill(self) -> None:
         began = time.monotonic()
+        self.cpu_s_before_loading = self.server.processor_seconds()
         bulk.pipe(self.server.ports[0], self.data.batches())
         self.figures.loading_s = time.monotonic() - began
 
     def finish_loading(self) -> None:
         self.settle(self.settings.wait_s if self.options.warm_files else LOADED_SETTLE_MAX_S)
+        cpu_s = self.server.processor_seconds() - self.cpu_s_before_loading
+        self.figures.loading_cpu_us = cpu_s * 1e6 / (self.data.keys * self.data.elements)
         if self.options.warm_files:
             machine.read_files(self.server.directory)
         self.note_peak()
