@@ -1,4 +1,5 @@
 """Reads cases.txt, whose header describes the format."""
+import functools
 import os
 import re
 from collections.abc import Iterator
@@ -18,8 +19,13 @@ def words_of(text: str) -> list[str]:
     return [quoted.replace("\\n", "\n") or plain for quoted, plain in WORD.findall(text)]
 
 
+@functools.cache
+def template_of(word: str) -> str:
+    return PLACEHOLDER.sub(r"%(\1)s", word.replace("%", "%%"))
+
+
 def expand(words: list[str], names: dict[str, str]) -> list[bytes]:
-    return [PLACEHOLDER.sub(lambda found: names[found[1]], word).encode() for word in words]
+    return [(template_of(word) % names).encode() for word in words]
 
 
 def numbered(letter: str, number: int) -> dict[str, str]:

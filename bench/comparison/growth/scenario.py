@@ -3,6 +3,7 @@
 The calls of a case alternate between the servers and the sizes, so a change in the machine's speed affects them all.
 """
 import argparse
+import itertools
 import random
 import statistics
 import time
@@ -27,6 +28,7 @@ NODES = 3
 SMALL_MEMORY_MB = 250
 BALLAST_BYTES = 2 * SMALL_MEMORY_MB * 10**6
 CALLS_MIN, CALLS_MAX = 3, 200
+BATCHES_PER_PIPELINE = 10
 PEER_PORT_OFFSET = 20
 MISSING_COMMAND = "ERR unknown command"
 
@@ -53,13 +55,11 @@ class Subject:
     calls: int = 0
     choices: random.Random = field(default_factory=lambda: random.Random(1))
 
-    def build(self) -> None:
+    def build(self, commands: list[Command]) -> None:
         """Redis builds a value without its feed or index if it lacks that feature."""
-        for batch in self.value.batches(self.size):
-            error = first_error(self.client.pipeline(batch))
-            if error and not error.startswith(MISSING_COMMAND):
+        for reply in [] if self.error else self.client.pipeline(commands):
+            if (error := first_error(reply)) and not error.startswith(MISSING_COMMAND):
                 self.error = f"while building: {error}"
-                return
 
     def call(self, case: Case, count: int) -> float | str:
         """Returns the milliseconds that the measured steps took, or an error."""
@@ -119,9 +119,10 @@ def measure_placement(placement: str, sizes: list[int], options: argparse.Namesp
             if time.monotonic() > settings.deadline:
                 raise Trouble(f"the time is up (--minutes) before {value.name}")
             machine.wait_until_quiet(settings.wait_s)
+            began = time.monotonic()
             rows += (Row(value.name, case.line, case.is_linear, *time_case(case, sides, settings.seconds))
                      for case in value.cases)
-            tell(f"{placement}: {value.name} is measured")
+            tell(f"{placement}: {value.name} is measured after {time.monotonic() - began:.0f} s")
     return rows
 
 
@@ -136,8 +137,11 @@ def connect(stack: ExitStack, server: Contender) -> Client:
 def build(value: Value, sizes: list[int], clients: list[Client]) -> list[list[Subject]]:
     began = time.monotonic()
     sides = [[Subject(client, value, size) for size in sizes] for client in clients]
-    for subject in (subject for side in sides for subject in side):
-        subject.build()
+    for size, subjects in zip(sizes, zip(*sides)):
+        batches = value.batches(size)
+        while commands := [command for batch in itertools.islice(batches, BATCHES_PER_PIPELINE) for command in batch]:
+            for subject in subjects:
+                subject.build(commands)
     tell(f"{value.name} is built after {time.monotonic() - began:.0f} s")
     return sides
 
