@@ -1,3 +1,4 @@
+using Torc.Commands.Json.Fragments;
 using Torc.Commands.Search.Indexes;
 using Torc.Commands.TimeSeries.Samples;
 using Torc.Core.Rows.Streams;
@@ -28,6 +29,9 @@ public sealed record CommandOptions : IFamilyOptions
 
     /// <summary>The most pending entries that a group keeps inline, where every command decodes them.</summary>
     public int InlinePendingMax { get; init; } = 256;
+
+    /// <summary>The sizes by which JSON documents are split.</summary>
+    public FragmentShape JsonFragments { get; init; } = new();
 
     /// <summary>The limits that a stream gets when it first uses idempotency.</summary>
     public IdempotencyHeader StreamIdempotency { get; init; } = IdempotencyHeader.Default;

@@ -4,6 +4,7 @@ using Torc.Cli.Migration.Target;
 using Torc.Cli.Restore;
 using Torc.Commands.Migration;
 using Torc.Commands.Restore.Reading;
+using Torc.Core.Rows;
 using Torc.Platform.Runtime;
 using Torc.Platform.Settings;
 using Torc.Services.Migration;
@@ -73,7 +74,7 @@ internal sealed class SourceComparison : IDisposable
     private static string? DifferenceOf(SavedValue? expected, SavedValue? actual, long nowMs) =>
         expected is null ? (actual is null ? null : "exists only in Torc")
         : actual is null ? "is missing in Torc"
-        : expected.Head.Kind != actual.Head.Kind ? "has another type in Torc"
+        : expected.Head.Kind != actual.Head.Kind.VisibleKind() ? "has another type in Torc"
         : ValueFingerprint.Of(expected, nowMs) != ValueFingerprint.Of(actual, nowMs) ? "has another value in Torc"
         : expected.Head.ExpiryMs != actual.Head.ExpiryMs ? "has another expiry time in Torc"
         : null;

@@ -1,10 +1,12 @@
 using Torc.Base;
+using Torc.Commands.Migration;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Rows;
 using Torc.Protocols.Resp;
+using Torc.Search.Json;
 
 namespace Torc.Cli.Restore;
 
@@ -38,6 +40,9 @@ internal sealed record ValueLimits(int RecordBytes, int ChunkedBytesMax, int Com
     /// <summary>Whether a hash with field TTLs can be indexed (<see cref="HashHeader"/>).</summary>
     internal bool IndexesFieldTtls { get; init; }
 
+    /// <summary>Whether a JSON document can be stored in fragments.</summary>
+    internal bool FragmentsJson { get; init; }
+
     /// <param name="info">The reply to TORC.RESTORE TARGET.</param>
     internal static ValueLimits Of(RespValue info)
     {
@@ -45,14 +50,20 @@ internal sealed record ValueLimits(int RecordBytes, int ChunkedBytesMax, int Com
         {
             SupportsPaging = GetInt("pages") > 0,
             IndexesFieldTtls = GetInt("level") >= ClusterLevel.IndexedFieldTtls,
+            FragmentsJson = GetInt("level") >= ClusterLevel.JsonFragments,
         };
 
         int GetInt(string name) => (int)(info[name]?.Integer ?? 0);
     }
 
-    /// <summary>Indexes a large hash with field TTLs, which lifts its size limit. Other values stay the same.</summary>
+    /// <summary>
+    /// Indexes a large hash with field TTLs, or splits a large JSON document, which lifts their size limits. Other
+    /// values stay the same.
+    /// </summary>
     internal SavedValue ForImport(SavedValue value)
     {
+        if (FragmentsJson && value.Head.Kind == RowKind.Json)
+            return RdbValues.WithJsonFragments(value);
         if (!IndexesFieldTtls || value.Head.Kind != RowKind.Hash || value.Bytes.Length < LargeCollections.RowBytesMin
             || !ElementReader.HasUnindexedExpiries(value.Bytes))
             return value;
@@ -91,6 +102,8 @@ internal sealed record ValueLimits(int RecordBytes, int ChunkedBytesMax, int Com
         if (bytes - HeadBytes > RecordBytes
             && !(value.Head.MayBeChunked(value.Bytes) && value.Bytes.Length <= ChunkedBytesMax))
             return SegmentSetting;
+        if (value.Head.Kind == RowKind.Json && value.Bytes.Length > JsonLimits.UnfragmentedBytesMax)
+            return "cluster-level-max";
         return bytes + (bytes / OverheadDivisor) > CommandBytes ? "client-query-buffer-limit" : null;
     }
 }

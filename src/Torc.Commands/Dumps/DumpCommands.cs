@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Torc.Commands.Json;
 using Torc.Commands.Types;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
@@ -149,8 +150,13 @@ internal static class DumpCommands
 
     private static void Store(ref WriteContext context, RowKind kind, ReadOnlySpan<byte> value, long expiryMs)
     {
-        context.Reply.Ok();
         bool isExpired = expiryMs != 0 && expiryMs <= context.Now.EarliestMs;
+        if (!isExpired && kind == RowKind.Json)
+        {
+            JsonDocumentType.Restore(ref context, value, expiryMs);
+            return;
+        }
+        context.Reply.Ok();
         if (isExpired && context.IsLive)
             context.Delete();
         else if (!isExpired && kind == RowKind.String)

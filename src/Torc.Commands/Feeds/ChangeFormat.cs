@@ -1,3 +1,4 @@
+using Torc.Commands.Json;
 using Torc.Commands.Types;
 using Torc.Core.Feeds;
 using Torc.Core.Rows;
@@ -37,7 +38,7 @@ internal sealed class ChangeFormat : IChangeFormat
         return difference.IsTooLarge ? ChangeValues.Truncated : Describe(kind, difference, wanted);
     }
 
-    private static bool IsScalar(RowKind kind) => kind is RowKind.String or RowKind.Json;
+    private static bool IsScalar(RowKind kind) => kind.VisibleKind() is RowKind.String or RowKind.Json;
 
     private static ChangeValues Describe(RowKind kind, ElementDifference difference, FeedValues wanted)
     {
@@ -73,17 +74,28 @@ internal sealed class ChangeFormat : IChangeFormat
     {
         if (row.Kind == RowKind.None)
             return [];
+        if (row.Kind == RowKind.JsonFragments)
+            return row.IsLoaded ? FormatFragments(row, isNew, bytesMax) : null;
         if (row.Kind == RowKind.Bloom || !row.IsLoaded || row.ValueLength > bytesMax)
             return null;
         if (IsScalar(row.Kind))
-        {
-            using var field = new ByteWriter();
-            FeedEntry.WriteField(field, isNew ? "new"u8 : "old"u8, row.Value);
-            return field.Written.ToArray();
-        }
+            return FormatScalar(row.Value, isNew);
         var all = new ElementDifference(row.Kind, bytesMax);
         all.Compare(default, 0, row.Value, wallMs);
         return all.IsTooLarge ? null : Fields(row.Kind, FeedEntryElements.Of(row.Kind, all).Now, isNew, isFullValue: true);
+    }
+
+    private static byte[]? FormatFragments(in RowView row, bool isNew, int bytesMax)
+    {
+        using var text = new ByteWriter();
+        return FragmentedJsonType.TryWriteText(row, text, bytesMax) ? FormatScalar(text.Written, isNew) : null;
+    }
+
+    private static byte[] FormatScalar(ReadOnlySpan<byte> value, bool isNew)
+    {
+        using var field = new ByteWriter();
+        FeedEntry.WriteField(field, isNew ? "new"u8 : "old"u8, value);
+        return field.Written.ToArray();
     }
 
     private static byte[] Fields(RowKind kind, List<ChangedElement> elements, bool isNew, bool isFullValue)

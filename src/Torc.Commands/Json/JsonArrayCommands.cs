@@ -53,7 +53,7 @@ internal static class JsonArrayCommands
         call.RejectArgumentsAfter(5);
         DocumentPath path = call.PathAt(2);
         (long start, long stop) = (call.IntegerAt(4), call.IntegerAt(5));
-        using var wanted = new JsonTree(call.ValuesAt(3, 3, out _), call.Limits);
+        using var wanted = new JsonTree(call.ValueAt(3, out _), call.Limits);
         JsonTree tree = call.Exists ? call.Tree : throw DocumentPath.Missing(path.Original);
         if (path.IsLegacy)
             Answer(call.OfType(path.FindFirst(tree), JsonType.Array, "array"));
@@ -62,9 +62,11 @@ internal static class JsonArrayCommands
 
         void Answer(int array)
         {
-            List<int> elements = tree.ListChildren(array);
+            JsonTree.ElementList elements = tree.Elements(array);
             int first = ClampIndex(start, elements.Count), end = (int)Math.Clamp(stop > 0 ? stop : stop + elements.Count, first, elements.Count);
-            call.Reply.Integer(elements.FindIndex(first, end - first, element => tree.IsEqual(element, wanted, JsonTree.Root)));
+            while (first < end && !tree.IsEqual(elements[first], wanted, JsonTree.Root))
+                first++;
+            call.Reply.Integer(first < end ? first : -1);
         }
     }
 
@@ -85,35 +87,17 @@ internal static class JsonArrayCommands
 
     private static void Insert(JsonCall call, DocumentPath path, string nameOfPath, int firstValue, Func<int, int> positionForLength)
     {
-        byte[] values = call.ValuesAt(firstValue, call.Arguments.Count - 1, out int depth);
+        byte[][] values = call.ValuesFrom(firstValue, out int depth);
         call.ChangeEach(path, JsonType.Array, () => DocumentPath.Missing(nameOfPath, NoArray), Answer, Change, depth);
 
         bool Answer(int array)
         {
-            call.Reply.Integer(call.Tree.CountChildren(array) + call.Arguments.Count - firstValue);
+            call.Reply.Integer((long)call.Tree.CountChildren(array) + values.Length);
             return true;
         }
 
-        void Change(JsonRewrite rewrite, int array)
-        {
-            int count = call.Tree.CountChildren(array), position = positionForLength(count);
-            if (position == count)
-            {
-                rewrite.CopyUnclosed(array);
-                rewrite.Add(values);
-            }
-            else
-            {
-                rewrite.Output.WriteByte((byte)'[');
-                foreach (int element in call.Tree.Children(array))
-                {
-                    if (position-- == 0)
-                        rewrite.Add(values);
-                    rewrite.CopyChild(element);
-                }
-            }
-            rewrite.Output.WriteByte((byte)']');
-        }
+        JsonChange Change(int array) =>
+            JsonChange.Elements.Insert(positionForLength(call.Tree.CountChildren(array)), values);
     }
 
     private static void OnPop(JsonCall call)
@@ -131,7 +115,7 @@ internal static class JsonArrayCommands
 
         bool Answer(int array)
         {
-            List<int> elements = call.Tree.ListChildren(array);
+            JsonTree.ElementList elements = call.Tree.Elements(array);
             if (elements.Count > 0)
                 layout.Answer(elements[ClampIndex(index, elements.Count)]);
             else
@@ -139,38 +123,33 @@ internal static class JsonArrayCommands
             return elements.Count > 0;
         }
 
-        void Change(JsonRewrite rewrite, int array)
-        {
-            List<int> elements = call.Tree.ListChildren(array);
-            elements.RemoveAt(ClampIndex(index, elements.Count));
-            KeepOnly(rewrite, elements);
-        }
+        JsonChange Change(int array) => JsonChange.Elements.Pop(ClampIndex(index, call.Tree.CountChildren(array)));
     }
 
     private static void OnTrim(JsonCall call)
     {
         DocumentPath path = call.PathAt(2);
         (long start, long stop) = (call.IntegerAt(3), call.IntegerAt(4));
-        call.ChangeEach(path, JsonType.Array, () => DocumentPath.Missing(path.Text, NoArray), Answer, (rewrite, array) => KeepOnly(rewrite, Kept(array)));
+        call.ChangeEach(path, JsonType.Array, () => DocumentPath.Missing(path.Text, NoArray), Answer, Change);
 
         bool Answer(int array)
         {
-            call.Reply.Integer(Kept(array).Count);
+            (int first, int end) = Kept(array);
+            call.Reply.Integer(end - first);
             return true;
         }
 
-        List<int> Kept(int array)
+        JsonChange Change(int array)
         {
-            List<int> elements = call.Tree.ListChildren(array);
-            int first = ClampIndex(start, elements.Count), last = ClampIndex(stop, elements.Count);
-            return elements.Count == 0 || start >= elements.Count || first > last ? [] : elements[first..(last + 1)];
+            (int first, int end) = Kept(array);
+            return JsonChange.Elements.Trim(first, end);
         }
-    }
 
-    private static void KeepOnly(JsonRewrite rewrite, List<int> elements)
-    {
-        rewrite.Output.WriteByte((byte)'[');
-        elements.ForEach(rewrite.CopyChild);
-        rewrite.Output.WriteByte((byte)']');
+        (int First, int End) Kept(int array)
+        {
+            int count = call.Tree.CountChildren(array);
+            int first = ClampIndex(start, count), last = ClampIndex(stop, count);
+            return count == 0 || start >= count || first > last ? (0, 0) : (first, last + 1);
+        }
     }
 }

@@ -12,24 +12,21 @@ namespace Torc.Commands.Json;
 /// document is unchanged and the error is the whole reply. Values are identified by their index in the parsed tree. A
 /// legacy path is a RedisJSON 1.0 path, which does not start with <c>$</c>.
 /// </summary>
-internal sealed class JsonCall : IDisposable
+internal sealed class JsonCall
 {
     /// <summary>The cost of parsing one character of a path, charged to the command's work limit.</summary>
     private const int StepsPerPathCharacter = 16;
 
-    private static readonly CollectionFamily Family = new("json", "json", "the size of the document");
+    private static readonly CollectionFamily Family = new("json", "json", "the size of the values that the path examines");
 
     private readonly Request _request;
     private readonly int _replyStart;
-    private readonly ByteWriter _document;
-    private JsonTree? _tree;
-    private bool _isChanged;
 
-    private JsonCall(Request request, ReadOnlySpan<byte> document, ByteWriter reply)
+    private JsonCall(Request request, ByteWriter reply, JsonLimits limits, OpenDocument document)
     {
         (_request, Reply, _replyStart) = (request, reply, reply.Length);
-        _document = new ByteWriter(document.Length);
-        _document.Write(document);
+        Limits = limits;
+        Document = document;
     }
 
     public CommandBuffer Arguments => _request.Arguments;
@@ -38,16 +35,15 @@ internal sealed class JsonCall : IDisposable
 
     public ByteWriter Reply { get; }
 
-    public JsonLimits Limits { get; } = new();
+    public JsonLimits Limits { get; }
 
-    /// <summary>The document's text, including any changes so far. Empty if the key does not exist.</summary>
-    public ReadOnlySpan<byte> Document => _document.Written;
+    public OpenDocument Document { get; }
 
-    public bool Exists => _document.Length > 0;
+    public bool Exists => Document.Exists;
 
     /// <summary>The parsed document, valid until the next change. Throws if the key does not exist.</summary>
-    public JsonTree Tree => _tree ??= Exists
-        ? new JsonTree(Document, Limits)
+    public JsonTree Tree => Exists
+        ? Document.Tree
         : throw new JsonRefusalException("ERR could not perform this operation on a key that doesn't exist");
 
     /// <summary>Whether this is a dry run, which reports errors as usual but does not store the change.</summary>
@@ -76,7 +72,7 @@ internal sealed class JsonCall : IDisposable
     }
 
     /// <summary>Returns the value if it has the expected type, and throws WRONGTYPE otherwise.</summary>
-    public int OfType(int value, JsonType type, string name) => Tree.TypeOf(value) == type ? value : throw WrongType(name, Tree.Text(value));
+    public int OfType(int value, JsonType type, string name) => Tree.TypeOf(value) == type ? value : throw WrongType(name, Tree.StoredText(value));
 
     /// <summary>Parses an optional path, which must be the last argument.</summary>
     public DocumentPath LastPathAt(int index)
@@ -96,19 +92,28 @@ internal sealed class JsonCall : IDisposable
             : ArgumentText.TryInteger(Arguments[index], out long number) ? number
             : throw new JsonRefusalException(CommandErrors.NotInteger.Text());
 
-    /// <summary>Converts a range of arguments to compact JSON, separated by commas.</summary>
-    public byte[] ValuesAt(int first, int last, out int depth)
+    /// <summary>Converts an argument to compact JSON.</summary>
+    public byte[] ValueAt(int index, out int depth)
     {
-        using var values = new ByteWriter();
+        using var value = new ByteWriter(Arguments[index].Length);
+        depth = JsonText.Compact(Arguments[index], value, Document.WriteLimit);
+        return value.Written.ToArray();
+    }
+
+    /// <summary>Converts the arguments from an index on to compact JSON.</summary>
+    public byte[][] ValuesFrom(int first, out int depth)
+    {
+        byte[][] values = new byte[Arguments.Count - first][];
+        long bytes = 0;
         depth = 0;
-        for (int index = first; index <= last; index++)
+        for (int index = 0; index < values.Length; index++)
         {
-            values.Write(index > first ? ","u8 : default);
-            depth = Math.Max(depth, JsonText.Compact(Arguments[index], values));
-            if (values.Length > JsonLimits.DocumentBytesMax)
-                throw JsonLimits.TooLong(JsonLimits.DocumentBytesMax);
+            values[index] = ValueAt(first + index, out int own);
+            depth = Math.Max(depth, own);
+            bytes += values[index].Length;
+            Document.WriteLimit.Check(bytes);
         }
-        return values.Written.ToArray();
+        return values;
     }
 
     /// <summary>Replies with an array that has one result per value, with null for values of another type.</summary>
@@ -135,9 +140,11 @@ internal sealed class JsonCall : IDisposable
     /// <param name="answer">
     /// Writes the result for a value before it is updated, and returns whether to update it.
     /// </param>
-    /// <param name="change">Writes the replacement for each updated value.</param>
+    /// <param name="change">Returns the change of each updated value.</param>
     /// <param name="addedDepth">The nesting depth of any inserted JSON.</param>
-    public void ChangeEach(DocumentPath path, JsonType type, Func<JsonRefusalException> missing, Func<int, bool> answer, ValueChange change, int addedDepth = 0)
+    public void ChangeEach(
+        DocumentPath path, JsonType type, Func<JsonRefusalException> missing, Func<int, bool> answer,
+        Func<int, JsonChange> change, int addedDepth = 0)
     {
         List<int> values = path.Find(Tree), changing = [];
         if (path.IsLegacy && !values.Exists(value => Tree.TypeOf(value) == type))
@@ -146,7 +153,7 @@ internal sealed class JsonCall : IDisposable
             values.Where(value => Tree.TypeOf(value) == type).ToList().ForEach(Answer);
         else
             AnswerEach(values, type, Answer);
-        Rewrite(changing, change, addedDepth);
+        Document.Rewrite(changing, change, addedDepth);
 
         void Answer(int value)
         {
@@ -157,76 +164,58 @@ internal sealed class JsonCall : IDisposable
         }
     }
 
-    /// <inheritdoc cref="JsonRewrite.Run"/>
-    public int Rewrite(List<int> chosen, ValueChange? change, int addedDepth = 0)
-    {
-        if (chosen.Count == 0)
-            return 0;
-        using var rewritten = new ByteWriter(_document.Length);
-        int changed = JsonRewrite.Run(Tree, chosen, change, addedDepth, rewritten);
-        Replace(rewritten.Written);
-        return changed;
-    }
-
-    /// <summary>Replaces the document with compact JSON text. Empty text deletes the key.</summary>
-    public void Replace(ReadOnlySpan<byte> document)
-    {
-        _tree?.Dispose();
-        (_tree, _isChanged) = (null, true);
-        _document.Clear();
-        _document.Write(document);
-    }
-
-    public void Dispose()
-    {
-        _tree?.Dispose();
-        _document.Dispose();
-    }
-
     private static void OnRead(in ReadContext context, Action<JsonCall> handler)
     {
-        using JsonCall? call = Open(context.Request, context.Row, context.IsLive, context.Reply);
-        call?.TryRun(handler, int.MaxValue);
+        if (!CheckType(context.Row, context.IsLive, context.Reply))
+            return;
+        var limits = new JsonLimits();
+        using var document = new OpenDocument(context.Row, context.IsLive, limits);
+        var call = new JsonCall(context.Request, context.Reply, limits, document);
+        try
+        {
+            handler(call);
+        }
+        catch (JsonRefusalException refusal)
+        {
+            call.Refuse(refusal);
+        }
     }
 
     private static void OnWrite(ref WriteContext context, Action<JsonCall> handler)
     {
-        using JsonCall? call = Open(context.Request, context.Row, context.IsLive, context.Reply);
-        if (call is null || !call.TryRun(handler, BytesMaxOf(context)) || !call._isChanged || call.IsDryRun)
+        if (!CheckType(context.Row, context.IsLive, context.Reply))
             return;
-        if (call.Exists)
-            context.UpdateValue(RowKind.Json).Write(call.Document);
-        else
-            context.Delete();
-    }
-
-    /// <summary>
-    /// The maximum document size. A document must fit in one log record, along with its key and the request IDs that
-    /// its row remembers.
-    /// </summary>
-    private static int BytesMaxOf(in WriteContext context) => Math.Min(JsonLimits.DocumentBytesMax, context.ValueBytesMax / 2);
-
-    private static JsonCall? Open(Request request, in RowView row, bool isLive, ByteWriter reply)
-    {
-        if (!isLive || row.Kind == RowKind.Json)
-            return new JsonCall(request, isLive ? row.Value : default, reply);
-        reply.Error(CommandErrors.WrongType);
-        return null;
-    }
-
-    private bool TryRun(Action<JsonCall> handler, int bytesMax)
-    {
+        var limits = new JsonLimits();
+        using var document = new OpenDocument(context.Row, context.IsLive, limits)
+        {
+            Shape = context.Options.Commands.JsonFragments,
+            WriteLimit = OpenDocument.WriteLimitOf(context),
+        };
+        var call = new JsonCall(context.Request, context.Reply, limits, document);
         try
         {
-            int before = _document.Length;
-            handler(this);
-            return _document.Length <= Math.Max(bytesMax, before) ? true : throw JsonLimits.TooLong(bytesMax);
+            handler(call);
+            document.CheckSize(context);
+            if (document.IsChanged && !call.IsDryRun)
+                document.Store(ref context);
         }
         catch (JsonRefusalException refusal)
         {
-            Reply.Truncate(_replyStart);
-            Reply.Error(refusal.Message, refusal.IsLimit);
-            return false;
+            call.Refuse(refusal);
         }
+    }
+
+    private static bool CheckType(in RowView row, bool isLive, ByteWriter reply)
+    {
+        if (!isLive || row.Kind.VisibleKind() == RowKind.Json)
+            return true;
+        reply.Error(CommandErrors.WrongType);
+        return false;
+    }
+
+    private void Refuse(JsonRefusalException refusal)
+    {
+        Reply.Truncate(_replyStart);
+        Reply.Error(refusal.Message, refusal.IsLimit);
     }
 }

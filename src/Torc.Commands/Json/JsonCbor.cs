@@ -43,7 +43,7 @@ internal static class JsonCbor
     private static bool TryRead(ref ByteReader from, ByteWriter text, int depth)
     {
         (Major major, int detail, ulong argument) = ReadHead(ref from);
-        if (from.Failed || depth > JsonLimits.DepthMax || text.Length > JsonLimits.DocumentBytesMax)
+        if (from.Failed || depth > JsonLimits.DepthMax || text.Length > JsonLimits.TextBytesMax)
             return false;
         switch (major)
         {
@@ -119,7 +119,7 @@ internal static class JsonCbor
     {
         var from = new ByteReader(bytes);
         text.Write("["u8);
-        while (from is { Remaining: > 0, Failed: false } && text.Length <= JsonLimits.DocumentBytesMax)
+        while (from is { Remaining: > 0, Failed: false } && text.Length <= JsonLimits.TextBytesMax)
         {
             JsonText.WriteCommaIfNeeded(text);
             if (!TryWriteElement(tag, ref from, text))

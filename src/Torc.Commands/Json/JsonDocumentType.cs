@@ -1,6 +1,8 @@
 using Torc.Commands.Dumps;
+using Torc.Commands.Json.Fragments;
 using Torc.Commands.Types;
 using Torc.Core.Rows;
+using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 using Torc.Scripts.Mapping;
 using Torc.Search.Definitions;
@@ -9,7 +11,7 @@ using Torc.Search.Json;
 namespace Torc.Commands.Json;
 
 /// <summary>A JSON document, stored and dumped as compact text.</summary>
-internal sealed class JsonDocumentType() : ModuleType(RowKind.Json, "ReJSON-RL")
+internal class JsonDocumentType(RowKind kind = RowKind.Json) : ModuleType(kind, "ReJSON-RL")
 {
     /// <summary>The versions of RedisJSON's encoding.</summary>
     private const int Tree = 0, TextWithIndex = 2, Text = 3, Cbor = 4;
@@ -21,7 +23,8 @@ internal sealed class JsonDocumentType() : ModuleType(RowKind.Json, "ReJSON-RL")
     public override bool IsValid(ReadOnlyMemory<byte> value)
     {
         using var compact = new ByteWriter(value.Length);
-        return TryCompact(value.Span, compact) && compact.Written.SequenceEqual(value.Span);
+        return value.Length <= JsonLimits.UnfragmentedBytesMax
+            && TryCompact(value.Span, compact) && compact.Written.SequenceEqual(value.Span);
     }
 
     public override bool MayBeChunked(ReadOnlySpan<byte> value) => false;
@@ -55,7 +58,25 @@ internal sealed class JsonDocumentType() : ModuleType(RowKind.Json, "ReJSON-RL")
         return TryCompact(text, value);
     }
 
-    /// <summary>Converts JSON text to its stored form. Returns false if JSON.SET would refuse it.</summary>
+    /// <summary>Replaces a key with a document that RESTORE has loaded, in the form that suits its size.</summary>
+    internal static void Restore(ref WriteContext context, scoped ReadOnlySpan<byte> text, long expiryMs)
+    {
+        try
+        {
+            OpenDocument.WriteLimitOf(context).Check(text.Length);
+            if (OpenDocument.SplitIfLong(context, text) is { } root)
+                FragmentBuilder.Pack(root, context.SetValue(RowKind.JsonFragments, expiryMs));
+            else
+                context.SetValue(RowKind.Json, expiryMs).Write(text);
+            context.Reply.Ok();
+        }
+        catch (JsonRefusalException refusal)
+        {
+            context.Reply.LimitError(refusal.Message);
+        }
+    }
+
+    /// <summary>Converts JSON text to its compact form. Returns false if JSON.SET would refuse it.</summary>
     internal static bool TryCompact(ReadOnlySpan<byte> text, ByteWriter value)
     {
         try

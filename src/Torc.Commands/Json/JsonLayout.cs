@@ -52,21 +52,22 @@ internal sealed class JsonLayout(JsonCall call)
     /// <summary>Appends a value's text, indented for the given nesting depth.</summary>
     public void Write(int value, int depth, ByteWriter to)
     {
-        ReadOnlySpan<byte> text = Tree.Text(value);
-        // Values are indexed in document order, so a subtree that ends at the next index has no children.
-        if (IsCompact || Tree.SubtreeEnd(value) == value + 1)
+        if (IsCompact || !Tree.HasChildren(value))
         {
-            to.Write(text);
+            Tree.WriteText(value, to);
             JsonLimits.CheckReply(to.Length);
             return;
         }
-        to.WriteByte(text[0]);
+        ReadOnlySpan<byte> brackets = BracketsOf(Tree.TypeOf(value));
+        to.WriteByte(brackets[0]);
+        bool isFirst = true;
         foreach (int child in Tree.Children(value))
         {
-            Begin(child == value + 1, Tree.NameWithColon(child), depth + 1, to);
+            Begin(isFirst, Tree.NameWithColon(child), depth + 1, to);
             Write(child, depth + 1, to);
+            isFirst = false;
         }
-        End(text[^1], depth, to);
+        End(brackets[1], depth, to);
     }
 
     /// <summary>Appends several values as a JSON array.</summary>
@@ -124,7 +125,7 @@ internal sealed class JsonLayout(JsonCall call)
     public void Expand(int value, bool isJsonResp)
     {
         (ByteWriter reply, JsonType type) = (call.Reply, Tree.TypeOf(value));
-        ReadOnlySpan<byte> text = Tree.Text(value);
+        ReadOnlySpan<byte> text = type < JsonType.Array ? Tree.Text(value) : BracketsOf(type);
         if (type == JsonType.Null)
             reply.Null(call.Protocol);
         else if (type == JsonType.Boolean && isJsonResp)
@@ -151,6 +152,8 @@ internal sealed class JsonLayout(JsonCall call)
             Expand(child, isJsonResp);
         }
     }
+
+    private static ReadOnlySpan<byte> BracketsOf(JsonType type) => type == JsonType.Array ? "[]"u8 : "{}"u8;
 
     private void BreakLine(int depth, ByteWriter to)
     {

@@ -60,7 +60,7 @@ internal static class JsonManyCommands
         for (int index = 3; index < call.Arguments.Count; index += 2)
         {
             if (index > 3)
-                call.Limits.SpendSteps(call.Document.Length / 4); // each additional path parses the document again
+                call.Limits.SpendSteps(call.Document.StepsPerPath);
             JsonWriteCommands.Set(call, index);
         }
         call.Reply.Ok();

@@ -58,7 +58,7 @@ internal static class JsonReadCommands
         if (paths is [{ IsRoot: true }] && layout.IsCompact)
         {
             text.Write(isLegacy ? default : "["u8);
-            text.Write(call.Document);
+            call.Document.WriteText(text);
             text.Write(isLegacy ? default : "]"u8);
         }
         else if (paths.Count > 1)
@@ -128,7 +128,7 @@ internal static class JsonReadCommands
         else
             call.AnswerEach(values, null, Answer);
 
-        void Answer(int value) => call.Reply.Bulk(JsonText.NameOfType(call.Tree.Text(value)));
+        void Answer(int value) => call.Reply.Bulk(JsonText.NameOfType(call.Tree.StoredText(value)));
     }
 
     private static void OnStringLength(JsonCall call)
@@ -141,7 +141,7 @@ internal static class JsonReadCommands
         else
             Answer(call.OfType(path.FindFirst(call.Tree), JsonType.String, "string"));
 
-        void Answer(int value) => call.Reply.Integer(call.Tree.StringOf(value).Length);
+        void Answer(int value) => call.Reply.Integer(call.Tree.StringLength(value));
     }
 
     private static void OnNames(JsonCall call)
@@ -186,8 +186,10 @@ internal static class JsonReadCommands
     {
         DocumentPath path = call.LastPathAt(3);
         if (path.IsLegacy)
-            call.Reply.Integer(call.Exists ? call.Tree.Text(path.FindFirst(call.Tree)).Length : 0);
+            call.Reply.Integer(call.Exists ? call.Document.StoredBytesOf(path.FindFirst(call.Tree)) : 0);
         else
-            call.AnswerEach(call.Exists ? path.Find(call.Tree) : [], null, value => call.Reply.Integer(call.Tree.Text(value).Length));
+            call.AnswerEach(call.Exists ? path.Find(call.Tree) : [], null, Answer);
+
+        void Answer(int value) => call.Reply.Integer(call.Document.StoredBytesOf(value));
     }
 }

@@ -3,77 +3,160 @@ using Torc.Search.Json;
 
 namespace Torc.Commands.Json;
 
-/// <summary>Writes the replacement for a selected value.</summary>
-internal delegate void ValueChange(JsonRewrite rewrite, int value);
-
 /// <summary>
-/// Rewrites a JSON document, replacing selected values and copying the rest. Values are identified by their index in
-/// the parsed tree. A value is changed once even if it was selected several times. A selected value inside another is
-/// changed only if the outer change keeps it.
+/// Rewrites the text of JSON values, changing the selected ones and copying the rest. Values are identified by their
+/// index in the parsed tree. A value is changed once even if it was selected several times. A selected value inside
+/// another is changed only if the outer change keeps it.
 /// </summary>
-internal sealed class JsonRewrite
+internal sealed class JsonRewrite : IDisposable
 {
     private readonly JsonTree _tree;
     private readonly List<int> _chosen;
-    private readonly ValueChange? _change;
+    private readonly Func<int, JsonChange>? _changeOf;
+    private readonly WriteLimit _limit;
+    private readonly ByteWriter _output;
 
-    private JsonRewrite(JsonTree tree, List<int> chosen, ValueChange? change, ByteWriter to) => (_tree, _chosen, _change, Output) = (tree, chosen, change, to);
-
-    public ByteWriter Output { get; }
-
-    /// <summary>The number of values that were changed or removed.</summary>
-    private int Changed { get; set; }
-
-    /// <summary>Rewrites the document, and returns the number of changed values.</summary>
     /// <param name="tree">The document.</param>
     /// <param name="chosen">The selected values, in any order.</param>
-    /// <param name="change">
-    /// Writes each replacement. If null, the selected values are removed, and must not include the root.
+    /// <param name="changeOf">
+    /// Returns the change of a selected value. If null, they are removed, and must not include the root.
     /// </param>
-    /// <param name="addedDepth">The nesting depth of any inserted JSON.</param>
-    /// <param name="to">An empty buffer that receives the new document.</param>
-    public static int Run(JsonTree tree, IEnumerable<int> chosen, ValueChange? change, int addedDepth, ByteWriter to)
+    /// <param name="limit">The limit for the text of one value.</param>
+    public JsonRewrite(JsonTree tree, List<int> chosen, Func<int, JsonChange>? changeOf, WriteLimit limit)
     {
-        var rewrite = new JsonRewrite(tree, [.. chosen], change, to);
-        rewrite._chosen.Sort();
-        rewrite.Value(JsonTree.Root);
-        if (addedDepth > 0 && tree.Depth + addedDepth > JsonLimits.DepthMax)
+        _tree = tree;
+        _chosen = [.. chosen];
+        _chosen.Sort();
+        _changeOf = changeOf;
+        _limit = limit;
+        _output = new ByteWriter(tree.StoredText(JsonTree.Root).Length);
+    }
+
+    public ReadOnlySpan<int> Chosen => CollectionsMarshal.AsSpan(_chosen);
+
+    /// <summary>The number of values that were changed or removed.</summary>
+    public int Changed { get; private set; }
+
+    /// <summary>Whether a value that is not a reference, or one of its descendants, is selected.</summary>
+    public bool Affects(int value) => IsChosen(value) || HasChosenInside(value);
+
+    /// <summary>Rewrites a value that is not a reference. The result is valid until the next call.</summary>
+    public ReadOnlySpan<byte> TextOf(int value)
+    {
+        _output.Clear();
+        Write(value);
+        return _output.Written;
+    }
+
+    /// <summary>Like <see cref="TextOf"/>, with the arguments of <see cref="Merge"/>.</summary>
+    public ReadOnlySpan<byte> MergedTextOf(int value, JsonTree patches, int patch)
+    {
+        _output.Clear();
+        Merge(value, patches, patch);
+        return _output.Written;
+    }
+
+    /// <summary>Returns whether a value is to be removed, and counts it if so.</summary>
+    public bool TakeRemoval(int value)
+    {
+        bool isRemoved = _changeOf is null && IsChosen(value);
+        Changed += isRemoved ? 1 : 0;
+        return isRemoved;
+    }
+
+    /// <summary>Returns and counts the change of a value that is not removed, or null if it is not selected.</summary>
+    public JsonChange? TakeChange(int value)
+    {
+        if (!IsChosen(value))
+            return null;
+        Changed++;
+        return _changeOf!(value);
+    }
+
+    public void Dispose() => _output.Dispose();
+
+    private void Write(int value)
+    {
+        switch (TakeChange(value))
         {
-            using var rewritten = new JsonTree(to.Written, new JsonLimits());
-            if (rewritten.Depth > JsonLimits.DepthMax)
-                throw JsonLimits.TooDeep;
+            case JsonChange.Replace replace:
+                _output.Write(replace.Text);
+                break;
+            case JsonChange.Append append:
+                _output.Write(_tree.Text(value)[..^1]);
+                _output.Write(append.Quoted.AsSpan(1));
+                break;
+            case JsonChange.AddMember member:
+                CopyUnclosed(value);
+                Add([.. member.Name, (byte)':', .. member.Value, (byte)'}']);
+                break;
+            case JsonChange.Merge merge:
+                Merge(value, merge.Patch, JsonTree.Root);
+                break;
+            case JsonChange.Elements change:
+                WriteElements(value, change);
+                break;
+            default:
+                CopyUnclosed(value);
+                _output.WriteByte(_tree.Text(value)[^1]);
+                break;
         }
-        return rewrite.Changed;
+        _limit.Check(_output.Length);
+    }
+
+    private void WriteElements(int array, JsonChange.Elements change)
+    {
+        int index = 0;
+        if (change.InsertedAt > 0 && change.InsertedAt == _tree.CountChildren(array))
+        {
+            CopyUnclosed(array);
+            index = change.InsertedAt;
+        }
+        else
+        {
+            _output.WriteByte((byte)'[');
+            for (int element = array + 1; element < _tree.SubtreeEnd(array); element = _tree.SubtreeEnd(element))
+            {
+                AddInserted(change, index);
+                if (change.Keeps(index++))
+                    CopyChild(element);
+            }
+        }
+        AddInserted(change, index);
+        _output.WriteByte((byte)']');
+    }
+
+    private void AddInserted(JsonChange.Elements change, int index)
+    {
+        foreach (byte[] value in index == change.InsertedAt ? change.Inserted : [])
+            Add(value);
     }
 
     /// <summary>Copies an object member or array element, applying any changes to it or its descendants.</summary>
-    public void CopyChild(int child)
+    private void CopyChild(int child)
     {
-        if (_change is null && IsChosen(child))
-        {
-            Changed++;
+        if (TakeRemoval(child))
             return;
-        }
         Add(_tree.NameWithColon(child));
-        Value(child);
+        Write(child);
     }
 
     /// <summary>Appends the start of a member or element, preceded by a comma if needed.</summary>
-    public void Add(ReadOnlySpan<byte> text)
+    private void Add(ReadOnlySpan<byte> text)
     {
-        JsonText.WriteCommaIfNeeded(Output);
-        Output.Write(text);
+        JsonText.WriteCommaIfNeeded(_output);
+        _output.Write(text);
     }
 
     /// <summary>Copies an array or object without its closing bracket, so that the caller can append to it.</summary>
-    public void CopyUnclosed(int value)
+    private void CopyUnclosed(int value)
     {
         if (!HasChosenInside(value))
         {
-            Output.Write(_tree.Text(value)[..^1]);
+            _output.Write(_tree.Text(value)[..^1]);
             return;
         }
-        Output.WriteByte(_tree.Text(value)[0]);
+        _output.WriteByte(_tree.Text(value)[0]);
         foreach (int child in _tree.Children(value))
             CopyChild(child);
     }
@@ -85,16 +168,17 @@ internal sealed class JsonRewrite
     /// <param name="value">The target value, or <see cref="JsonTree.None"/> if it does not exist yet.</param>
     /// <param name="patches">The parsed patch document.</param>
     /// <param name="patch">The value in the patch document to apply.</param>
-    public void Merge(int value, JsonTree patches, int patch)
+    private void Merge(int value, JsonTree patches, int patch)
     {
         if (patches.TypeOf(patch) != JsonType.Object)
         {
-            Output.Write(patches.Text(patch));
+            _output.Write(patches.Text(patch));
             return;
         }
         OrderedDictionary<string, int> wanted = patches.MembersByName(patch);
-        Output.WriteByte((byte)'{');
-        foreach (int member in value != JsonTree.None && _tree.TypeOf(value) == JsonType.Object ? _tree.ListChildren(value) : [])
+        _output.WriteByte((byte)'{');
+        bool isObject = value != JsonTree.None && _tree.TypeOf(value) == JsonType.Object;
+        foreach (int member in isObject ? _tree.ListChildren(value) : [])
         {
             if (wanted.TryGetValue(_tree.KeyOf(member), out int inner, out int index))
             {
@@ -108,7 +192,7 @@ internal sealed class JsonRewrite
         }
         foreach (int inner in wanted.Values.Where(static inner => inner != JsonTree.None))
             MergeMember(JsonTree.None, patches, inner);
-        Output.WriteByte((byte)'}');
+        _output.WriteByte((byte)'}');
     }
 
     private void MergeMember(int member, JsonTree patches, int patch)
@@ -119,29 +203,13 @@ internal sealed class JsonRewrite
         Merge(member, patches, patch);
     }
 
-    private void Value(int value)
-    {
-        if (IsChosen(value))
-        {
-            Changed++;
-            _change!(this, value);
-        }
-        else
-        {
-            CopyUnclosed(value);
-            Output.WriteByte(_tree.Text(value)[^1]);
-        }
-        if (Output.Length > JsonLimits.DocumentBytesMax)
-            throw JsonLimits.TooLong(JsonLimits.DocumentBytesMax);
-    }
-
-    private bool IsChosen(int value) => CollectionsMarshal.AsSpan(_chosen).BinarySearch(value) >= 0;
+    private bool IsChosen(int value) => Chosen.BinarySearch(value) >= 0;
 
     private bool HasChosenInside(int value)
     {
         if (_tree.SubtreeEnd(value) == value + 1)
             return false;
-        int index = CollectionsMarshal.AsSpan(_chosen).BinarySearch(value + 1);
+        int index = Chosen.BinarySearch(value + 1);
         return index >= 0 || (~index < _chosen.Count && _chosen[~index] < _tree.SubtreeEnd(value));
     }
 }

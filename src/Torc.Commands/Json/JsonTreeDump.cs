@@ -49,7 +49,7 @@ internal static class JsonTreeDump
             default:
                 return false;
         }
-        return !dump.Failed && text.Length <= JsonLimits.DocumentBytesMax;
+        return !dump.Failed && text.Length <= JsonLimits.TextBytesMax;
     }
 
     private static bool TryReadChildren(ref DumpReader dump, ByteWriter text, bool isObject, int depth)

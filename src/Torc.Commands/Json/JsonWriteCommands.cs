@@ -38,13 +38,14 @@ internal static class JsonWriteCommands
     public static bool Set(JsonCall call, int pathAt, bool ifMissing = false, bool ifPresent = false)
     {
         DocumentPath path = call.PathAt(pathAt);
-        byte[] value = call.ValuesAt(pathAt + 1, pathAt + 1, out int depth);
+        byte[] value = call.ValueAt(pathAt + 1, out int depth);
         if (path.IsRoot || !call.Exists)
             return (call.Exists ? !ifMissing : !ifPresent) && SetRoot(call, path, value);
         List<int> found = ifMissing ? [] : path.Find(call.Tree);
-        if (found.Count > 0)
-            return call.Rewrite(found, (rewrite, _) => rewrite.Output.Write(value), depth) > 0;
-        return !ifPresent && AddMember(call, path, value, depth);
+        if (found.Count == 0)
+            return !ifPresent && AddMember(call, path, value, depth);
+        var change = new JsonChange.Replace(value);
+        return call.Document.Rewrite(found, _ => change, depth) > 0;
     }
 
     private static CommandSpec Arithmetic(string name, Func<JsonNumber, JsonNumber, JsonNumber> calculate, string summary) =>
@@ -52,7 +53,8 @@ internal static class JsonWriteCommands
 
     private static bool SetRoot(JsonCall call, DocumentPath path, byte[] value)
     {
-        call.Replace(path.IsRoot ? value : throw new JsonRefusalException("ERR new objects must be created at the root"));
+        call.Document.Replace(
+            path.IsRoot ? value : throw new JsonRefusalException("ERR new objects must be created at the root"));
         return true;
     }
 
@@ -71,13 +73,7 @@ internal static class JsonWriteCommands
             throw new JsonRefusalException("ERR array index out of range");
         List<int> parents = PathStep.Follow(path.Steps.AsSpan(..^1), call.Tree, JsonTree.Root);
         parents.RemoveAll(parent => call.Tree.TypeOf(parent) != JsonType.Object);
-        return call.Rewrite(parents, Add, depth) > 0;
-
-        void Add(JsonRewrite rewrite, int parent)
-        {
-            rewrite.CopyUnclosed(parent);
-            rewrite.Add([.. member.Name, (byte)':', .. value, (byte)'}']);
-        }
+        return call.Document.Rewrite(parents, _ => new JsonChange.AddMember(member.Name, value), depth) > 0;
     }
 
     private static void AnswerSet(JsonCall call, bool isSet)
@@ -100,14 +96,15 @@ internal static class JsonWriteCommands
     private static void OnMerge(JsonCall call)
     {
         DocumentPath path = call.PathAt(2);
-        byte[] value = call.ValuesAt(3, 3, out int depth);
+        byte[] value = call.ValueAt(3, out int depth);
         if (!call.Exists)
         {
             AnswerSet(call, SetRoot(call, path, value));
             return;
         }
         using var patch = new JsonTree(value, call.Limits);
-        bool isMerged = call.Rewrite(path.Find(call.Tree), (rewrite, found) => rewrite.Merge(found, patch, JsonTree.Root), depth) > 0;
+        var change = new JsonChange.Merge(patch);
+        bool isMerged = call.Document.Rewrite(path.Find(call.Tree), _ => change, depth) > 0;
         AnswerSet(call, isMerged || AddMember(call, path, value, depth));
     }
 
@@ -116,9 +113,9 @@ internal static class JsonWriteCommands
         DocumentPath path = call.LastPathAt(2);
         List<int> found = !call.Exists ? [] : path.IsRoot ? [JsonTree.Root] : path.Find(call.Tree);
         bool isAll = found.Contains(JsonTree.Root);
-        int removed = isAll ? 1 : call.Rewrite(found, change: null);
-        if (removed > 0 && (isAll || call.Document.Length == "{}".Length))
-            call.Replace(default);
+        int removed = isAll ? 1 : call.Document.Rewrite(found, changeOf: null);
+        if (removed > 0 && (isAll || call.Document.IsEmpty))
+            call.Document.Replace(default);
         call.Reply.Integer(removed);
     }
 
@@ -128,16 +125,20 @@ internal static class JsonWriteCommands
         JsonTree tree = call.Tree;
         List<int> found = path.Find(tree);
         // Skip values with nothing to clear: the number 0, and other values without children.
-        found.RemoveAll(value => tree.TypeOf(value) == JsonType.Number ? JsonNumber.Of(tree.Text(value)).Real == 0 : tree.SubtreeEnd(value) == value + 1);
-        call.Reply.Integer(call.Rewrite(found, (rewrite, value) => rewrite.Output.Write(
-            tree.TypeOf(value) switch { JsonType.Object => "{}"u8, JsonType.Array => "[]"u8, _ => "0"u8 })));
+        found.RemoveAll(value => tree.TypeOf(value) == JsonType.Number
+            ? JsonNumber.Of(tree.Text(value)).Real == 0
+            : !tree.HasChildren(value));
+        call.Reply.Integer(call.Document.Rewrite(found, value => new JsonChange.Replace(Cleared(value).ToArray())));
+
+        ReadOnlySpan<byte> Cleared(int value) =>
+            tree.TypeOf(value) switch { JsonType.Object => "{}"u8, JsonType.Array => "[]"u8, _ => "0"u8 };
     }
 
     private static void OnToggle(JsonCall call)
     {
         DocumentPath path = call.PathAt(2);
         call.ChangeEach(path, JsonType.Boolean, () => DocumentPath.Missing(path.Text, "not a bool"), Answer,
-            (rewrite, value) => rewrite.Output.Write(Toggled(value)));
+            value => new JsonChange.Replace(Toggled(value).ToArray()));
 
         ReadOnlySpan<byte> Toggled(int value) => call.Tree.Text(value)[0] == 't' ? "false"u8 : "true"u8;
 
@@ -156,20 +157,15 @@ internal static class JsonWriteCommands
         call.RejectArgumentsAfter(3);
         int last = call.Arguments.Count - 1;
         DocumentPath path = last == 3 ? call.PathAt(2) : DocumentPath.LegacyRoot;
-        byte[] added = call.ValuesAt(last, last, out _);
+        byte[] added = call.ValueAt(last, out _);
         int addedBytes = JsonText.TypeOf(added) == JsonType.String ? JsonText.Unquote(added).Length : throw JsonCall.WrongType("string", added);
-        call.ChangeEach(path, JsonType.String, () => DocumentPath.Missing(path.Text, "not a string"), Answer, Append);
+        call.ChangeEach(path, JsonType.String, () => DocumentPath.Missing(path.Text, "not a string"), Answer,
+            _ => new JsonChange.Append(added));
 
         bool Answer(int value)
         {
-            call.Reply.Integer(call.Tree.StringOf(value).Length + addedBytes);
+            call.Reply.Integer((long)call.Tree.StringLength(value) + addedBytes);
             return true;
-        }
-
-        void Append(JsonRewrite rewrite, int value)
-        {
-            rewrite.Output.Write(call.Tree.Text(value)[..^1]);
-            rewrite.Output.Write(added.AsSpan(1));
         }
     }
 
@@ -180,7 +176,7 @@ internal static class JsonWriteCommands
     private static void OnArithmetic(JsonCall call, Func<JsonNumber, JsonNumber, JsonNumber> calculate)
     {
         DocumentPath path = call.PathAt(2);
-        byte[] given = call.ValuesAt(3, 3, out _);
+        byte[] given = call.ValueAt(3, out _);
         JsonNumber other = JsonText.TypeOf(given) == JsonType.Number ? JsonNumber.Of(given) : throw new JsonRefusalException("ERR bad input number");
         JsonTree tree = call.Tree;
         List<int> found = path.Find(tree), numbers = found.FindAll(value => tree.TypeOf(value) == JsonType.Number);
@@ -193,7 +189,14 @@ internal static class JsonWriteCommands
             WriteAll();
         if (text.Length > 0)
             call.Reply.Bulk(text.Written);
-        call.Rewrite(numbers, (rewrite, value) => Result(value).Write(rewrite.Output));
+        call.Document.Rewrite(numbers, Change);
+
+        JsonChange Change(int value)
+        {
+            text.Clear();
+            Result(value).Write(text);
+            return new JsonChange.Replace(text.Written.ToArray());
+        }
 
         JsonNumber Result(int value) => calculate(JsonNumber.Of(tree.Text(value)), other);
 

@@ -8,7 +8,7 @@ namespace Torc.Commands.Keys;
 internal readonly record struct KeyFilter(GlobPattern? Pattern, int? Kind, int? Slot = null)
 {
     public bool Accepts(ReadOnlySpan<byte> key, RowKind kind) =>
-        kind != RowKind.None && (Kind is null || Kind == (int)kind) && AcceptsName(key);
+        kind != RowKind.None && (Kind is null || Kind == (int)kind.VisibleKind()) && AcceptsName(key);
 
     public bool AcceptsName(ReadOnlySpan<byte> key) =>
         (Slot is null || Slot == Slots.Of(key)) && (Pattern is null || Pattern.Matches(key));

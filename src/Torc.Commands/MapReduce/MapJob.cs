@@ -1,3 +1,4 @@
+using Torc.Commands.Json;
 using Torc.Commands.Types;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Trees;
@@ -104,6 +105,14 @@ internal sealed class MapJob : PrefixJob
     private void Copy(ReadOnlySpan<byte> key, in RowView row)
     {
         MappedKind kind = KindOf(row.Kind)!.Value;
+        if (row.Kind == RowKind.JsonFragments)
+        {
+            using var text = new ByteWriter();
+            FragmentedJsonType.WriteText(row, text);
+            MappedRows.Begin(_copies, kind, key, 1);
+            _copies.WriteBlob(text.Written);
+            return;
+        }
         if (kind is MappedKind.String or MappedKind.Json)
         {
             MappedRows.Begin(_copies, kind, key, 1);

@@ -1,9 +1,12 @@
 using Torc.Commands.Dumps;
 using Torc.Commands.Json;
+using Torc.Commands.Json.Fragments;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
 using Torc.Commands.Types;
 using Torc.Core.Rows;
+using Torc.Node.Replication.Contracts;
+using Torc.Search.Json;
 
 namespace Torc.Commands.Migration;
 
@@ -37,6 +40,30 @@ public static class RdbValues
     {
         using var compact = new ByteWriter();
         return JsonDocumentType.TryCompact(text, compact) ? compact.Written.ToArray() : null;
+    }
+
+    /// <summary>Converts a JSON document to fragments if it is long. Other values stay the same.</summary>
+    public static SavedValue WithJsonFragments(SavedValue value)
+    {
+        var shape = new FragmentShape();
+        if (value.Head.Kind != RowKind.Json || value.Bytes.Length <= shape.TextBytesMax)
+            return value;
+        using var packed = new ByteWriter(value.Bytes.Length);
+        FragmentBuilder.Pack(FragmentBuilder.Split(value.Bytes, shape, new WriteLimit(long.MaxValue)), packed);
+        return new SavedValue(value.Key, value.Head with { Kind = RowKind.JsonFragments }, packed.Written.ToArray());
+    }
+
+    /// <summary>Converts a fragmented JSON document to its text. Other values stay the same.</summary>
+    /// <exception cref="MigrationException">The text is too long.</exception>
+    public static SavedValue WithJsonText(SavedValue value)
+    {
+        if (value.Head.Kind != RowKind.JsonFragments)
+            return value;
+        using var text = new ByteWriter();
+        return FragmentedJsonType.TryWriteText(value.Bytes, text)
+            ? new SavedValue(value.Key, value.Head with { Kind = RowKind.Json }, text.Written.ToArray())
+            : throw new MigrationException($"the JSON document '{ArgumentText.Text(value.Key)}' has more than "
+                + $"{JsonLimits.TextBytesMax >> 20} MB of text. Copy it with a backup, or in parts with JSON.GET");
     }
 
     internal static SavedValue? TryDecode(byte[] key, long expiryMs, ReadOnlySpan<byte> encoded, out string problem)

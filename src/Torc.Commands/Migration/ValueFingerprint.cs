@@ -27,6 +27,8 @@ public static class ValueFingerprint
                 byte[] registers = new byte[Registers.Count];
                 return XxHash128.HashToUInt128(
                     HyperLogLogCodec.TryMerge(value.Bytes, registers) ? registers : value.Bytes);
+            case RowKind.JsonFragments:
+                return Of(RdbValues.WithJsonText(value), nowMs);
             case RowKind.Stream:
                 WriteStream(contents, new StreamView(value.Bytes));
                 return XxHash128.HashToUInt128(contents.Written);

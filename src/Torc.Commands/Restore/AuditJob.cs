@@ -1,3 +1,4 @@
+using Torc.Commands.Json.Fragments;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
@@ -124,6 +125,7 @@ internal sealed class AuditJob : ShardJob
             {
                 RowKind.List => null,
                 RowKind.Stream => new StreamAudit(row),
+                RowKind.JsonFragments => new FragmentAudit(row.Count),
                 RowKind.Series => new SeriesAudit(row.Count),
                 _ => new OrderAudit(row.Kind, row.Header, Roots),
             };

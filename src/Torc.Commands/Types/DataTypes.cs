@@ -22,7 +22,7 @@ internal static class DataTypes
     public static IReadOnlyList<DataType> All { get; } =
     [
         new StringType(), new HashType(), new SetType(), new SortedSetType(), new ListType(), new StreamType(),
-        new JsonDocumentType(), new SuggestionsType(), new SeriesType(), new BloomType(),
+        new JsonDocumentType(), new FragmentedJsonType(), new SuggestionsType(), new SeriesType(), new BloomType(),
     ];
 
     private static readonly DataType?[] ByKind =
@@ -34,7 +34,7 @@ internal static class DataTypes
     /// </summary>
     public static DataType? Find(RowKind kind) => ByKind[(int)kind];
 
-    /// <summary>Finds a type by the name that TYPE returns, in any letter case.</summary>
+    /// <summary>Finds a type, in its first form, by the name that TYPE returns in any letter case.</summary>
     public static DataType? Find(ReadOnlySpan<byte> name)
     {
         foreach (DataType type in All)

@@ -315,6 +315,9 @@ public static class ClusterLevel
     /// <summary>From this level on a transaction can use a chunked value after it has renamed it.</summary>
     public const byte MovedValues = 10;
 
+    /// <summary>From this level on a large JSON document is stored in fragments.</summary>
+    public const byte JsonFragments = 10;
+
     /// <summary>From this level on a scan sends its pattern to the other replicas, which read no values.</summary>
     public const byte ScanPatterns = 10;
 

@@ -10,7 +10,7 @@ namespace Torc.Core.Rows;
 /// <see cref="RowCodec"/>) as follows:
 /// <code>
 ///  header        varint: 2 * element count, plus 1 if fields have TTLs; then each element
-///  set, list     varint length | bytes                          also suggestions, series and Bloom filters
+///  set, list     varint length | bytes                          also suggestions, series, Bloom filters and JSON
 ///  hash          varint length | field | varint length | value | with TTLs: varint expiry in Unix ms, 0 for none
 ///  sorted set    score f64 | varint length | member             ordered by score, then bytewise by member
 /// </code>
@@ -142,7 +142,7 @@ public ref struct ElementReader
 
     /// <summary>Whether elements of this kind have unique names. Other elements are addressed only by rank.</summary>
     internal static bool HasUniqueNames(RowKind kind) =>
-        kind is not (RowKind.List or RowKind.Suggestions or RowKind.Series or RowKind.Bloom);
+        kind is not (RowKind.List or RowKind.Suggestions or RowKind.Series or RowKind.Bloom or RowKind.JsonFragments);
 
     /// <summary>Whether a packed hash has any unexpired field. The header of an indexed hash is enough.</summary>
     public static bool HasLiveField(ReadOnlySpan<byte> packed, long wallMs) =>

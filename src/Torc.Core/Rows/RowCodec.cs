@@ -58,7 +58,7 @@ internal static class RowCodec
     /// <summary>In the kind bits of the flags, this value means that the extension holds the actual kind.</summary>
     private const int ExtendedKind = (int)RowKind.Counter; // free for this use, because only cells have that kind
 
-    private const int FirstHighKind = KindMask + 1, LastKind = (int)RowKind.Bloom;
+    private const int FirstHighKind = KindMask + 1, LastKind = (int)RowKind.JsonFragments;
     private const byte CellHighKind = 0x40;
 
     /// <summary>The width of the marks, which are memcached's stale and recache flags.</summary>

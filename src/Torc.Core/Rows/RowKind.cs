@@ -39,4 +39,13 @@ public enum RowKind : byte
     /// A Bloom filter, in blocks that are packed as a list. It requires cluster level (feature version) 7.
     /// </summary>
     Bloom = 12,
+
+    /// <summary>A large JSON document, in fragments that are packed as a list. It requires cluster level 10.</summary>
+    JsonFragments = 13,
+}
+
+public static class RowKinds
+{
+    /// <summary>The type as clients see it, which is the same for both forms of a JSON document.</summary>
+    public static RowKind VisibleKind(this RowKind kind) => kind == RowKind.JsonFragments ? RowKind.Json : kind;
 }

@@ -59,6 +59,7 @@ public sealed class IndexDefinition
         Filter = FilterText is null ? null : new IndexFilter(FilterText, this);
         FieldPath?[] paths = [.. _fields.Select(field => field.Path), LanguagePath, ScorePath, .. Filter?.Paths ?? []];
         _namesRead = new WordSet(paths.OfType<FieldPath>().Select(path => path.Name));
+        JsonPartsRead = [.. paths.OfType<FieldPath>().SelectMany(static path => path.PartsRead)];
         if (paths.Append(PayloadPath).FirstOrDefault(static path => path is { NeedsClusterLevel7: true }) is { } newer)
             OptionNeedingClusterLevel7 = $"the path '{newer.Text.ReplaceLineEndings(" ")}'";
     }
@@ -75,6 +76,9 @@ public sealed class IndexDefinition
 
     /// <summary>The names of the hash fields that indexing reads.</summary>
     public IReadOnlyList<byte[]> HashFieldsRead => _namesRead.Words;
+
+    /// <summary>The parts of a JSON document that indexing reads (<see cref="FieldPath.PartsRead"/>).</summary>
+    public IReadOnlyList<byte[][]> JsonPartsRead { get; }
 
     public bool SkipsInitialScan { get; private set; }
 

@@ -42,6 +42,26 @@ public sealed class FieldPath
     /// <summary>Whether the path has syntax that older nodes (below cluster feature level 7) cannot parse.</summary>
     public bool NeedsClusterLevel7 => _path is { NeedsClusterLevel7: true };
 
+    /// <summary>
+    /// The parts of a JSON document that the path can see, each as the quoted member names that lead to it. A filter
+    /// sees the entire document, because it may refer to the root.
+    /// </summary>
+    public IEnumerable<byte[][]> PartsRead
+    {
+        get
+        {
+            PathStep[] steps = _path?.Steps ?? [];
+            bool hasFilter = steps.SelectMany(static step => step.Selectors)
+                .Any(static selector => selector is Selector.Children { Filter: not null });
+            byte[][] names =
+            [
+                .. steps.TakeWhile(step => !hasFilter && step is { IsRecursive: false, Selectors: [Selector.Member] })
+                    .Select(static step => ((Selector.Member)step.Selectors[0]).Name),
+            ];
+            return (Fallback?.PartsRead ?? []).Append(names);
+        }
+    }
+
     /// <exception cref="SearchException">The text is not a valid JSONPath.</exception>
     public static FieldPath Parse(string text, bool isJson)
     {

@@ -52,7 +52,7 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
     public bool Put(int partition, ReadOnlySpan<byte> key, DocumentVersion version, long expiresAtMs, Document document)
     {
         if (document.Bytes.Length > DocumentBytesMax || key.Length > DocumentBytesMax)
-            return Fail(key, $"the document has more than {DocumentBytesMax} bytes");
+            return RefuseTooLong(key);
         if (Definition.KeyType == DocumentKind.String && !LooseJson.IsDocument(document.Bytes))
             return Fail(key, "the string is not a JSON object or array");
         try
@@ -69,6 +69,10 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
             JsonPathSteps += _context.JsonPathBudget.Spent;
         }
     }
+
+    /// <summary>Removes a key whose document exceeds <see cref="DocumentBytesMax"/>, and counts the failure.</summary>
+    public bool RefuseTooLong(ReadOnlySpan<byte> key) =>
+        Fail(key, $"the document has more than {DocumentBytesMax} bytes");
 
     /// <summary>
     /// Updates the version and expiry time of a row whose values are unchanged. Returns false if the key is not

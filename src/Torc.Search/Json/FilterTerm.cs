@@ -63,12 +63,13 @@ internal abstract class FilterTerm
             TermValues values = argument.Evaluate(tree, current);
             if (values.Count == 0)
                 return default;
-            ReadOnlySpan<byte> text = values.Text(tree, 0);
+            JsonType type = values.TypeOf(tree, 0);
             // An array or an object.
-            if (JsonText.TypeOf(text) >= JsonType.Array)
+            if (type >= JsonType.Array)
                 return Number(tree.CountChildren(values.Node(0)));
-            if (JsonText.TypeOf(text) != JsonType.String)
+            if (type != JsonType.String)
                 return default;
+            ReadOnlySpan<byte> text = values.Text(tree, 0);
             tree.Limits.SpendSteps(1 + (text.Length / 8));
             int characters = 0;
             foreach (byte unit in JsonText.Unquote(text))
@@ -145,6 +146,9 @@ internal readonly struct TermValues
     public int Count { get; }
 
     public int Node(int index) => _nodes?[index] ?? _node;
+
+    public JsonType TypeOf(JsonTree tree, int index) =>
+        _scalar is null ? tree.TypeOf(Node(index)) : JsonText.TypeOf(_scalar);
 
     public ReadOnlySpan<byte> Text(JsonTree tree, int index) => _scalar is null ? tree.Text(Node(index)) : _scalar;
 }

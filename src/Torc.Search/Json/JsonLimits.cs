@@ -11,6 +11,25 @@ public sealed class JsonRefusalException(string reply) : Exception(reply)
     public static JsonRefusalException Limit(string reply) => new(reply) { IsLimit = true };
 }
 
+/// <summary>The amount of JSON that one command may produce.</summary>
+/// <param name="BytesMax">The limit.</param>
+/// <param name="IsPerCommand">Whether further commands can make the document larger.</param>
+public readonly record struct WriteLimit(long BytesMax, bool IsPerCommand = false)
+{
+    public static WriteLimit OfText => new(JsonLimits.TextBytesMax);
+
+    private JsonRefusalException Refusal => JsonRefusalException.Limit(IsPerCommand
+        ? $"ERR the change is over the limit of {BytesMax} bytes for one command: write the document in smaller "
+            + "parts, or raise segment-bytes"
+        : $"ERR the document would be over the limit of {BytesMax} bytes: spread it over several keys");
+
+    public void Check(long bytes)
+    {
+        if (bytes > BytesMax)
+            throw Refusal;
+    }
+}
+
 /// <summary>
 /// The work budget of one JSON command. A command runs on an event loop without yielding, and a path such as
 /// <c>$..*..*..*</c> could otherwise take arbitrarily long. One step is a visit to one value or a few of its bytes, and
@@ -18,7 +37,13 @@ public sealed class JsonRefusalException(string reply) : Exception(reply)
 /// </summary>
 public sealed class JsonLimits(int stepsMax = JsonLimits.StepsMax)
 {
-    public const int DepthMax = 128, DocumentBytesMax = 8 << 20, ReplyBytesMax = 64 << 20;
+    public const int DepthMax = 128, ReplyBytesMax = 64 << 20;
+
+    /// <summary>The size limit of a document that is stored as one text.</summary>
+    public const int UnfragmentedBytesMax = 8 << 20;
+
+    /// <summary>The size limit of a document's text in memory, as in an import or an export.</summary>
+    public const int TextBytesMax = 512 << 20;
 
     /// <summary>
     /// The nesting limit when indexes and SQL read JSON. It covers every document that a command can store, plus a
@@ -37,14 +62,13 @@ public sealed class JsonLimits(int stepsMax = JsonLimits.StepsMax)
 
     public static JsonRefusalException TooDeep => new($"ERR recursion limit exceeded: arrays and objects may be nested {DepthMax} deep");
 
-    public static JsonRefusalException TooLong(int bytesMax) => JsonRefusalException.Limit(
-        $"ERR the document would be over the limit of {bytesMax} bytes: spread it over several keys");
+    public static JsonRefusalException ReplyTooLong => JsonRefusalException.Limit(
+        $"ERR the reply is over the limit of {ReplyBytesMax} bytes: ask for less of the document");
 
     public static void CheckReply(int bytes)
     {
         if (bytes > ReplyBytesMax)
-            throw JsonRefusalException.Limit(
-                $"ERR the reply is over the limit of {ReplyBytesMax} bytes: ask for less of the document");
+            throw ReplyTooLong;
     }
 
     /// <summary>

@@ -29,9 +29,9 @@ public static class JsonText
 
     public static JsonType TypeOf(ReadOnlySpan<byte> value) => value[0] switch
     {
-        (byte)'{' => JsonType.Object,
-        (byte)'[' => JsonType.Array,
-        (byte)'"' => JsonType.String,
+        (byte)'{' or JsonReference.ObjectMark => JsonType.Object,
+        (byte)'[' or JsonReference.ArrayMark => JsonType.Array,
+        (byte)'"' or JsonReference.StringMark => JsonType.String,
         (byte)'t' or (byte)'f' => JsonType.Boolean,
         (byte)'n' => JsonType.Null,
         _ => JsonType.Number,
@@ -50,7 +50,7 @@ public static class JsonText
 
     /// <summary>Appends the compact form of a client's JSON text, and returns its nesting depth.</summary>
     /// <exception cref="JsonRefusalException">The input is not valid JSON, or exceeds a limit.</exception>
-    public static int Compact(ReadOnlySpan<byte> input, ByteWriter to)
+    public static int Compact(ReadOnlySpan<byte> input, ByteWriter to, WriteLimit? limit = null)
     {
         if (!Utf8.IsValid(input))
             throw new JsonRefusalException("ERR invalid JSON: the text is not UTF-8");
@@ -58,7 +58,7 @@ public static class JsonText
         bool mayRepeatNames;
         try
         {
-            (depth, mayRepeatNames) = CopyTokens(input, to);
+            (depth, mayRepeatNames) = CopyTokens(input, to, limit ?? WriteLimit.OfText);
         }
         catch (JsonException error)
         {
@@ -79,6 +79,13 @@ public static class JsonText
     public static void Quote(ReadOnlySpan<byte> text, ByteWriter to)
     {
         to.WriteByte((byte)'"');
+        Escape(text, to);
+        to.WriteByte((byte)'"');
+    }
+
+    /// <summary>Appends a string, or any part of it, without quotes.</summary>
+    public static void Escape(ReadOnlySpan<byte> text, ByteWriter to)
+    {
         for (int at; (at = text.IndexOfAny(Escaped)) >= 0; text = text[(at + 1)..])
         {
             to.Write(text[..at]);
@@ -89,7 +96,6 @@ public static class JsonText
                 to.Write([.. "\\u00"u8, "01"u8[text[at] >> 4], "0123456789abcdef"u8[text[at] & 15]]);
         }
         to.Write(text);
-        to.WriteByte((byte)'"');
     }
 
     public static byte[] Quote(string text)
@@ -117,7 +123,8 @@ public static class JsonText
             to.WriteByte((byte)',');
     }
 
-    private static (int Depth, bool MayRepeatNames) CopyTokens(ReadOnlySpan<byte> input, ByteWriter to)
+    private static (int Depth, bool MayRepeatNames) CopyTokens(
+        ReadOnlySpan<byte> input, ByteWriter to, WriteLimit limit)
     {
         var reader = new Utf8JsonReader(input, new JsonReaderOptions { MaxDepth = JsonLimits.DepthMax + 1 });
         Span<int> firstNames = stackalloc int[JsonLimits.DepthMax];
@@ -146,8 +153,7 @@ public static class JsonText
                 mayRepeat |= HasRepeats(CollectionsMarshal.AsSpan(names)[firstNames[reader.CurrentDepth]..]);
                 CollectionsMarshal.SetCount(names, firstNames[reader.CurrentDepth]);
             }
-            if (to.Length - start > JsonLimits.DocumentBytesMax)
-                throw JsonLimits.TooLong(JsonLimits.DocumentBytesMax);
+            limit.Check(to.Length - start);
         }
         return (depth, mayRepeat);
     }

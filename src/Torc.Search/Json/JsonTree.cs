@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Torc.Base;
 
 namespace Torc.Search.Json;
 
@@ -8,22 +9,28 @@ namespace Torc.Search.Json;
 /// are identified by their preorder number instead of by objects, so a value's descendants have the numbers that follow
 /// it, up to but excluding <see cref="SubtreeEnd"/>.
 /// </summary>
+/// <remarks>
+/// The text may have a <see cref="JsonReference"/> instead of a large value. Its children are loaded on demand and get
+/// numbers at the end, so they are not in the range of <see cref="SubtreeEnd"/>. The parent of a reference is a
+/// reference too, so that range is complete for every other value.
+/// </remarks>
 public sealed class JsonTree : IDisposable
 {
     public const int Root = 0, None = -1;
 
-    private readonly byte[] _text;
+    private byte[] _text;
+    private int _length;
     private Entry[] _entries = ArrayPool<Entry>.Shared.Rent(64);
 
     public JsonTree(ReadOnlySpan<byte> compact, JsonLimits limits)
     {
         _text = ArrayPool<byte>.Shared.Rent(compact.Length + 1);
-        compact.CopyTo(_text);
-        _text[compact.Length] = (byte)','; // A sentinel that terminates a top-level number or literal.
         Limits = limits;
-        Read(0, 0, 0);
-        limits.RaiseForValueCount(Count);
+        Append(compact);
     }
+
+    /// <summary>Required if the text has references.</summary>
+    public IJsonReferences? References { get; init; }
 
     public JsonLimits Limits { get; }
 
@@ -34,9 +41,50 @@ public sealed class JsonTree : IDisposable
     /// <summary>The maximum nesting depth of arrays and objects.</summary>
     public int Depth { get; private set; }
 
-    public ReadOnlySpan<byte> Text(int value) => _text.AsSpan(_entries[value].Start.._entries[value].End);
+    /// <summary>Indexes further text, and returns the number of its top-level value.</summary>
+    public int Append(ReadOnlySpan<byte> compact)
+    {
+        int value = Count, start = _length;
+        _length += compact.Length + 1;
+        if (_length > _text.Length)
+        {
+            // The old array does not return to the pool, because a caller may still have a span of it.
+            byte[] larger = ArrayPool<byte>.Shared.Rent(Math.Max(_length, 2 * _text.Length));
+            _text.AsSpan(0, start).CopyTo(larger);
+            _text = larger;
+        }
+        compact.CopyTo(_text.AsSpan(start));
+        _text[_length - 1] = (byte)','; // A sentinel that terminates a top-level number or literal.
+        Read(start, start, 0);
+        Limits.RaiseForValueCount(Count);
+        return value;
+    }
 
-    public JsonType TypeOf(int value) => JsonText.TypeOf(Text(value));
+    public bool IsReference(int value) => JsonReference.IsMark(_text[_entries[value].Start]);
+
+    /// <summary>A value's entire text. For a reference, that reads all of its fragments.</summary>
+    public ReadOnlySpan<byte> Text(int value) => IsReference(value) ? References!.Text(value) : StoredText(value);
+
+    /// <summary>Like <see cref="Text"/>, but a reference is returned as it is.</summary>
+    public ReadOnlySpan<byte> StoredText(int value) => _text.AsSpan(_entries[value].Start.._entries[value].End);
+
+    /// <summary>Appends a value's entire text to a reply.</summary>
+    public void WriteText(int value, ByteWriter to)
+    {
+        if (IsReference(value))
+            References!.WriteText(value, to);
+        else
+            to.Write(StoredText(value));
+    }
+
+    public JsonType TypeOf(int value) => JsonText.TypeOf(StoredText(value));
+
+    /// <summary>Whether a value is an array or an object, and not empty.</summary>
+    public bool HasChildren(int value) =>
+        IsReference(value) ? TypeOf(value) != JsonType.String : SubtreeEnd(value) > value + 1;
+
+    /// <summary>The length of <see cref="StringOf"/>.</summary>
+    public int StringLength(int value) => IsReference(value) ? References!.Count(value) : StringOf(value).Length;
 
     /// <summary>Returns the contents of a string value, without quotes or escapes.</summary>
     public ReadOnlySpan<byte> StringOf(int value)
@@ -59,6 +107,8 @@ public sealed class JsonTree : IDisposable
 
     public int CountChildren(int value)
     {
+        if (IsReference(value))
+            return HasChildren(value) ? References!.Count(value) : 0;
         int count = 0;
         foreach (int _ in Children(value))
             count++;
@@ -73,11 +123,16 @@ public sealed class JsonTree : IDisposable
         return children;
     }
 
+    /// <summary>Gives access to the elements of an array by index. A large array loads only those in use.</summary>
+    public ElementList Elements(int array) => new(this, array, IsReference(array) ? null : ListChildren(array));
+
     /// <summary>Returns the object's member with this quoted name, or <see cref="None"/>.</summary>
     public int Member(int value, ReadOnlySpan<byte> name)
     {
         if (TypeOf(value) != JsonType.Object)
             return None;
+        if (IsReference(value))
+            return References!.Member(value, name);
         foreach (int member in Children(value))
         {
             if (AreSame(Name(member), name))
@@ -107,6 +162,8 @@ public sealed class JsonTree : IDisposable
     public bool IsEqual(int value, JsonTree otherTree, int other)
     {
         JsonType type = TypeOf(value);
+        if (IsReference(value) || otherTree.IsReference(other))
+            return type == otherTree.TypeOf(other) && IsEqualToLarge(value, otherTree, other);
         if (AreSame(Text(value), otherTree.Text(other)))
             return true;
         // The types below Array are the scalars, which are equal only if their text is.
@@ -128,6 +185,26 @@ public sealed class JsonTree : IDisposable
     {
         ArrayPool<byte>.Shared.Return(_text);
         ArrayPool<Entry>.Shared.Return(_entries);
+    }
+
+    /// <summary>Compares two values of one type without loading more of them than necessary.</summary>
+    private bool IsEqualToLarge(int value, JsonTree otherTree, int other)
+    {
+        JsonType type = TypeOf(value);
+        if (type == JsonType.String)
+            return StringLength(value) == otherTree.StringLength(other) && AreSame(Text(value), otherTree.Text(other));
+        if (CountChildren(value) != otherTree.CountChildren(other))
+            return false;
+        ChildEnumerator elements = otherTree.Children(other);
+        foreach (int child in Children(value))
+        {
+            int otherChild = type == JsonType.Array && elements.MoveNext()
+                ? elements.Current
+                : otherTree.Member(other, Name(child));
+            if (otherChild == None || !IsEqual(child, otherTree, otherChild))
+                return false;
+        }
+        return true;
     }
 
     private bool AreSame(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right)
@@ -188,10 +265,34 @@ public sealed class JsonTree : IDisposable
 
     private readonly record struct Entry(int NameWithColon, int Start, int End, int SubtreeEnd);
 
-    /// <summary>Enumerates children, and charges one step of the command's work budget for each.</summary>
-    public struct ChildEnumerator(JsonTree tree, int parent)
+    /// <summary>The elements of an array. <paramref name="listed"/> is null for a reference.</summary>
+    public readonly struct ElementList(JsonTree tree, int array, List<int>? listed)
     {
-        private int _next = parent + 1;
+        public int Count { get; } = listed?.Count ?? tree.CountChildren(array);
+
+        public int this[int index] => listed?[index] ?? Load(index);
+
+        private int Load(int index)
+        {
+            tree.Limits.SpendSteps();
+            return tree.References!.Child(array, index);
+        }
+    }
+
+    /// <summary>Enumerates children, and charges one step of the command's work budget for each.</summary>
+    public struct ChildEnumerator
+    {
+        private readonly JsonTree _tree;
+        private readonly int _reference, _end;
+        private int _next; // the number of the next child, or its index if the parent is a reference
+
+        internal ChildEnumerator(JsonTree tree, int parent)
+        {
+            _tree = tree;
+            _reference = tree.IsReference(parent) ? parent : None;
+            _next = _reference == None ? parent + 1 : 0;
+            _end = _reference == None ? tree.SubtreeEnd(parent) : tree.CountChildren(parent);
+        }
 
         public int Current { get; private set; }
 
@@ -199,10 +300,11 @@ public sealed class JsonTree : IDisposable
 
         public bool MoveNext()
         {
-            if (_next == tree.SubtreeEnd(parent))
+            if (_next == _end)
                 return false;
-            tree.Limits.SpendSteps();
-            (Current, _next) = (_next, tree.SubtreeEnd(_next));
+            _tree.Limits.SpendSteps();
+            Current = _reference == None ? _next : _tree.References!.Child(_reference, _next);
+            _next = _reference == None ? _tree.SubtreeEnd(_next) : _next + 1;
             return true;
         }
     }

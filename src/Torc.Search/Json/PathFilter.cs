@@ -67,15 +67,15 @@ public abstract class PathFilter
 
         private bool Holds(JsonTree tree, in TermValues lefts, int first, in TermValues rights, int second)
         {
-            ReadOnlySpan<byte> one = lefts.Text(tree, first);
-            ReadOnlySpan<byte> other = rights.Text(tree, second);
-            JsonType type = JsonText.TypeOf(one);
+            JsonType type = lefts.TypeOf(tree, first);
             tree.Limits.SpendSteps();
-            if (type != JsonText.TypeOf(other))
+            if (type != rights.TypeOf(tree, second))
                 return false;
             // Arrays and objects can only be compared for equality.
             if (type >= JsonType.Array)
                 return relation == Relation.Equal && tree.IsEqual(lefts.Node(first), tree, rights.Node(second));
+            ReadOnlySpan<byte> one = lefts.Text(tree, first);
+            ReadOnlySpan<byte> other = rights.Text(tree, second);
             if (type == JsonType.String && relation == Relation.Equal && one.Length != other.Length)
                 return false;
             tree.Limits.SpendStepsOn(one.Length > other.Length ? one : other);
@@ -110,7 +110,8 @@ public abstract class PathFilter
             for (int index = 0; index < patterns.Count; index++)
             {
                 tree.Limits.SpendSteps();
-                if (MatchesAny(tree, texts, patterns.Text(tree, index)))
+                if (patterns.TypeOf(tree, index) == JsonType.String
+                    && MatchesAny(tree, texts, patterns.Text(tree, index)))
                     return true;
             }
             return false;
@@ -118,14 +119,14 @@ public abstract class PathFilter
 
         private bool MatchesAny(JsonTree tree, in TermValues texts, ReadOnlySpan<byte> source)
         {
-            for (int index = 0; index < texts.Count && JsonText.TypeOf(source) == JsonType.String; index++)
+            for (int index = 0; index < texts.Count; index++)
             {
-                ReadOnlySpan<byte> quoted = texts.Text(tree, index);
-                if (JsonText.TypeOf(quoted) != JsonType.String)
+                if (texts.TypeOf(tree, index) != JsonType.String)
                 {
                     tree.Limits.SpendSteps();
                     continue;
                 }
+                ReadOnlySpan<byte> quoted = texts.Text(tree, index);
                 tree.Limits.SpendStepsOn(quoted);
                 if (tree.FilterCache.PatternOf(this, source, mode).IsMatch(JsonText.Unquote(quoted), tree.Limits))
                     return true;

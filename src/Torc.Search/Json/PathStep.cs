@@ -32,6 +32,10 @@ public sealed record PathStep(Selector[] Selectors, bool IsRecursive = false)
                 continue; // A filter has already tested this scalar as a child.
             foreach (Selector selector in Selectors)
                 selector.Select(tree, value, found);
+            if (!IsRecursive || !tree.IsReference(value))
+                continue;
+            foreach (int child in tree.Children(value))
+                Select(tree, child, found);
         }
     }
 }
@@ -59,6 +63,12 @@ public abstract record Selector
             if (tree.TypeOf(value) != JsonType.Array)
                 return;
             long toSkip = Index < 0 ? (long)Index + tree.CountChildren(value) : Index;
+            if (tree.IsReference(value))
+            {
+                if (toSkip >= 0 && toSkip < tree.CountChildren(value))
+                    found.Add(tree.Elements(value)[(int)toSkip]);
+                return;
+            }
             foreach (int element in tree.Children(value))
             {
                 if (toSkip-- > 0)
@@ -77,7 +87,7 @@ public abstract record Selector
         {
             if (tree.TypeOf(value) != JsonType.Array || Stride == 0)
                 return;
-            List<int> elements = tree.ListChildren(value);
+            JsonTree.ElementList elements = tree.Elements(value);
             int low = Stride > 0 ? 0 : -1, high = elements.Count + low;
             long end = ResolveIndex(End, Stride > 0 ? high : low);
             for (long at = ResolveIndex(Start, Stride > 0 ? low : high); Stride > 0 ? at < end : at > end; at += Stride)

@@ -58,7 +58,7 @@ internal sealed class Exporter(IExportWriter writer) : ClusterReader.IPieceConsu
                 return;
             value = Assemble(database, start, content);
         }
-        writer.WriteKey(database, RequireSingleValue(value, database));
+        writer.WriteKey(database, RdbValues.WithJsonText(RequireSingleValue(value, database)));
         Keys++;
     }
 

@@ -13,7 +13,8 @@ public sealed class DataTypesTests
     [Fact]
     public void Type_names_and_RDB_type_codes_are_unique()
     {
-        DataTypes.All.Select(static type => type.Name.ToLowerInvariant()).ShouldBeUnique();
+        DataTypes.All.Select(static type => (type.Kind.VisibleKind(), Name: type.Name.ToLowerInvariant())).Distinct()
+            .Select(static type => type.Name).ShouldBeUnique();
         DataTypes.All.SelectMany(static type => type.DumpTypes).ShouldBeUnique();
     }
 }

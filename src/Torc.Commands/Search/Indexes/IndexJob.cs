@@ -139,7 +139,15 @@ internal sealed class IndexJob(IndexQueryParser parse, bool filtersDocuments) : 
             OnDamaged(record.Partition);
         if (found != FindOutcome.Cold && !(RowDocuments.IsIndexable(_query.Definition, row) && row.IsLive(WallMs)))
             return DocumentRead.Missing;
-        bool isPaged = found != FindOutcome.Cold && row.Large is LargeRow { IsPaged: true };
+        bool isFragmented = found != FindOutcome.Cold && row.Kind == RowKind.JsonFragments;
+        if (isFragmented && row.ValueLength > RowDocuments.JsonBytesMax)
+        {
+            Fail($"ERR {PagedReader.Describe(key)} exceeds the {RowDocuments.JsonBytesMax} bytes that a query may read "
+                + "of a JSON document; use NOCONTENT, and read it with JSON.GET");
+            return DocumentRead.Missing;
+        }
+        fields = isFragmented ? null : fields;
+        bool isPaged = found != FindOutcome.Cold && row.Large is LargeRow { IsPaged: true } && !isFragmented;
         if (found != FindOutcome.Cold && (fields is null || !isPaged) && row.Length > Limits.MemoryBytesMax)
         {
             Fail($"ERR a document exceeds the {Limits.MemoryBytesMax} bytes that a query may use (search-memory-max); "

@@ -1,3 +1,5 @@
+using Torc.Commands.Json;
+using Torc.Commands.Json.Fragments;
 using Torc.Commands.Types;
 using Torc.Core.Rows;
 using Torc.Search.Definitions;
@@ -17,10 +19,11 @@ internal sealed class RowDocuments
 
     private const int RetainedBufferBytesMax = 64 << 10;
 
-    private readonly ByteWriter _pairs = new();
+    private readonly ByteWriter _pairs = new(); // the fields of a hash, or the text of a fragmented JSON document
+    private bool _isJson;
 
     /// <summary>The result of the last <see cref="CopyFields"/>.</summary>
-    public Document CopiedFields => Document.OfPairs(_pairs.Written);
+    public Document CopiedFields => _isJson ? Document.OfJson(_pairs.Written) : Document.OfPairs(_pairs.Written);
 
     /// <summary>
     /// Returns a version that is equal on all replicas with the same writes, and that sorts by the time when the
@@ -31,27 +34,37 @@ internal sealed class RowDocuments
     /// <summary>Returns whether a row's type and size suit the index. Expiry is not checked.</summary>
     public static bool IsIndexable(IndexDefinition definition, in RowView row) =>
         DataTypes.Find(row.Kind)?.IndexedAs == definition.KeyType
-        && !row.LacksValue && (row.Kind == RowKind.Hash || row.ValueLength <= JsonBytesMax);
+        && !row.LacksValue && (row.Kind is RowKind.Hash or RowKind.JsonFragments || row.ValueLength <= JsonBytesMax);
 
     /// <summary>Returns the next time at which a field of the hash expires, or 0 if no field will.</summary>
     public static long NextFieldExpiryMs(in RowView row, long wallMs) =>
         Expirations.NextFieldMs(row, wallMs) is not long.MaxValue and long nextMs ? nextMs : 0;
 
-    /// <summary>Returns the full document of a loaded row for which <see cref="IsIndexable"/> is true.</summary>
-    public Document FullDocument(scoped in RowView row, long wallMs) => row.Kind == RowKind.Hash ? Pairs(row, wallMs, null) : Document.OfJson(row.Value);
+    /// <summary>
+    /// Returns the full document of a loaded row for which <see cref="IsIndexable"/> is true. JSON must be within
+    /// <see cref="JsonBytesMax"/>.
+    /// </summary>
+    public Document FullDocument(scoped in RowView row, long wallMs)
+    {
+        if (row.Kind != RowKind.JsonFragments)
+            return row.Kind == RowKind.Hash ? Pairs(row, wallMs, null) : Document.OfJson(row.Value);
+        Begin(isJson: true);
+        FragmentedJsonType.WriteText(row, _pairs);
+        return CopiedFields;
+    }
 
     /// <summary>
     /// Copies the named fields of a paged (disk-backed) hash to <see cref="CopiedFields"/>, for a caller that cannot
-    /// receive a document directly. Copies all fields if the names are null.
+    /// receive a document directly. Copies the full document, which may be JSON, if the names are null.
     /// </summary>
     public void CopyFields(scoped in RowView row, long wallMs, byte[][]? names)
     {
         if (names is null)
         {
-            Pairs(row, wallMs, null);
+            FullDocument(row, wallMs);
             return;
         }
-        _pairs.ClearAndTrim(RetainedBufferBytesMax);
+        Begin(isJson: false);
         foreach (byte[] name in names)
         {
             var field = new ElementReader(row, wallMs);
@@ -63,15 +76,29 @@ internal sealed class RowDocuments
     }
 
     /// <summary>
-    /// Returns a document with only the fields that the index uses. The other fields of a large hash are not read.
+    /// Gets a document with only the fields that the index uses. The other parts of a large hash or JSON document are
+    /// not read. Returns false if that is still more than <see cref="JsonBytesMax"/> of JSON.
     /// </summary>
-    public Document IndexedFields(IndexDefinition definition, scoped in RowView row, long wallMs)
+    public bool TryGetIndexedFields(IndexDefinition definition, scoped in RowView row, long wallMs, out Document document)
+    {
+        if (row.Kind != RowKind.JsonFragments)
+        {
+            document = IndexedFields(definition, row, wallMs);
+            return true;
+        }
+        Begin(isJson: true);
+        bool fits = DocumentExcerpt.TryWrite(row, definition.JsonPartsRead, _pairs, JsonBytesMax);
+        document = CopiedFields;
+        return fits;
+    }
+
+    private Document IndexedFields(IndexDefinition definition, scoped in RowView row, long wallMs)
     {
         if (row.Kind != RowKind.Hash)
             return Document.OfJson(row.Value);
         if (row.Large is null)
             return Pairs(row, wallMs, definition);
-        _pairs.ClearAndTrim(RetainedBufferBytesMax);
+        Begin(isJson: false);
         foreach (byte[] name in definition.HashFieldsRead)
         {
             var field = new ElementReader(row, wallMs);
@@ -83,13 +110,19 @@ internal sealed class RowDocuments
 
     private Document Pairs(scoped in RowView row, long wallMs, IndexDefinition? definition)
     {
-        _pairs.ClearAndTrim(RetainedBufferBytesMax);
+        Begin(isJson: false);
         for (var fields = new ElementReader(row, wallMs); fields.MoveNext();)
         {
             if (definition?.ReadsHashField(fields.Name) != false)
                 Add(fields);
         }
         return Document.OfPairs(_pairs.Written);
+    }
+
+    private void Begin(bool isJson)
+    {
+        _pairs.ClearAndTrim(RetainedBufferBytesMax);
+        _isJson = isJson;
     }
 
     private void Add(scoped in ElementReader field)

@@ -12,6 +12,7 @@ using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
+using Torc.Search.Documents;
 using Torc.Search.Indexing;
 using Torc.Storage;
 
@@ -200,7 +201,7 @@ public sealed class ShardIndexes : IRowObserver
             if (!accepts || (row.HasFieldExpiries && !ElementReader.HasLiveField(row.WithoutElements.Value, wallMs)))
                 index.Part.Remove(key);
             else if (!defers && !(hasSameContent && index.Part.TryUpdateVersion(key, version ??= RowDocuments.VersionOf(row), row.ExpiryMs)))
-                index.Part.Put(partition, key, version ??= RowDocuments.VersionOf(row), row.ExpiryMs, Documents.IndexedFields(index.Entry.Definition, row, wallMs));
+                Put(index, partition, key, row, version ??= RowDocuments.VersionOf(row));
             PathSteps += index.Part.JsonPathSteps - stepsBefore;
         }
         long fieldExpiryMs = isAccepted && !defers ? RowDocuments.NextFieldExpiryMs(row, wallMs) : 0;
@@ -293,6 +294,14 @@ public sealed class ShardIndexes : IRowObserver
             key, row, (ReadOnlySpan<byte> name, in RowView paged) => IndexRow(name, stale.Partition, paged, defers: false));
         stale.Error = read.Error ?? stale.Error;
         return read.Wait?.DiskRead;
+    }
+
+    private void Put(ShardIndex index, ushort partition, ReadOnlySpan<byte> key, in RowView row, DocumentVersion version)
+    {
+        if (Documents.TryGetIndexedFields(index.Entry.Definition, row, _shard.Now.EarliestMs, out Document document))
+            index.Part.Put(partition, key, version, row.ExpiryMs, document);
+        else
+            index.Part.RefuseTooLong(key);
     }
 
     private ShardIndex ReuseOrCreate(ShardIndex? known, IndexEntry entry)

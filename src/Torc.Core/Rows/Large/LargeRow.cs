@@ -329,6 +329,12 @@ public sealed class LargeRow : LargeValue
     /// <summary>The offset of an element in a <see cref="ValuePatch"/>. The rank may be <see cref="Count"/>.</summary>
     public long OffsetOf(int rank) => Elements.OffsetOf(rank);
 
+    /// <summary>
+    /// Makes a command on a paged row wait until the process has room for the bytes that it collects. It refuses no
+    /// amount, so the command needs a limit of its own.
+    /// </summary>
+    public void ReserveMemory(long bytes) => Elements.CheckMemory(Math.Min(bytes, Paged?.Cache.CommandBytesMax ?? 0));
+
     /// <summary>Adds one element to either end of a list.</summary>
     public LargeEdit Push(Version version, long expiryMs, bool atHead, ReadOnlySpan<byte> element)
     {

@@ -61,7 +61,8 @@ public abstract class PagedValue
     private long DraftBytes => DirtyBytes - (_dirtyBeforeDraft ?? DirtyBytes);
 
     public static bool Supports(RowKind kind) => kind
-        is RowKind.Hash or RowKind.Set or RowKind.SortedSet or RowKind.List or RowKind.Stream or RowKind.Series;
+        is RowKind.Hash or RowKind.Set or RowKind.SortedSet or RowKind.List or RowKind.Stream or RowKind.Series
+        or RowKind.JsonFragments;
 
     /// <summary>
     /// Whether an edit's new nodes, and those of the draft so far, each fit the limit for one command.

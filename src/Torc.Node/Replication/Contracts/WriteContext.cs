@@ -81,7 +81,12 @@ public ref struct WriteContext
 
     /// <summary>Moving pending entries into blocks makes a stream longer, so a full store would refuse XACK.</summary>
     internal readonly bool MayWritePendingBlocks =>
-        _shard.View.Map?.Level >= ClusterLevel.PendingBlocks && !_shard.Store.IsDiskFull && !_shard.Store.IsMemoryFull;
+        _shard.View.Map?.Level >= ClusterLevel.PendingBlocks && !IsStoreFull;
+
+    internal readonly bool MayWriteFragments => _shard.View.Map?.Level >= ClusterLevel.JsonFragments;
+
+    /// <summary>Whether the store accepts only writes that do not make a value longer.</summary>
+    internal readonly bool IsStoreFull => _shard.Store.IsDiskFull || _shard.Store.IsMemoryFull;
 
     internal readonly bool IsInTransaction => _mode == WriteMode.Transaction;
 

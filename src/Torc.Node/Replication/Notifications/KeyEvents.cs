@@ -196,7 +196,10 @@ internal static class KeyEvents
         if (commandEvent == Restored)
             events = events.With(Restored);
         if (context.IsLive && (commandEvent == Set || commandEvent == Created || commandEvent == Restored))
-            events = events.With(Overwritten).With(delta.Kind == context.Row.Kind ? default : TypeChanged);
+        {
+            bool isSameType = delta.Kind.VisibleKind() == context.Row.Kind.VisibleKind();
+            events = events.With(Overwritten).With(isSameType ? default : TypeChanged);
+        }
         if (commandEvent == Created || commandEvent == Restored)
             return events;
         if (commandEvent == Expiry && !delta.HasExpiry)

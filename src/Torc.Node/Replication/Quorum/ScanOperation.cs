@@ -385,5 +385,5 @@ internal sealed class ScanOperation : Operation, IResumable
 
     private bool IsWanted(in ScanEntry entry) =>
         entry.Row.BaseVersion > _flushWatermark && entry.Row.IsLive(Shard.Now.EarliestMs)
-        && (_kind is not { } kind || (int)entry.Row.Kind == kind);
+        && (_kind is not { } kind || (int)entry.Row.Kind.VisibleKind() == kind);
 }

@@ -16,7 +16,7 @@ internal static class Removals
     {
         if (!after.HasValue)
             return WritePurpose.Removal;
-        if (!before.HasValue || before.Kind != after.Kind)
+        if (!before.HasValue || before.Kind.VisibleKind() != after.Kind.VisibleKind())
             return WritePurpose.Replicated;
         bool isLonger = after.Large is LargeEdit edit ? edit.Grows : after.ValueLength > before.ValueLength;
         if (after.Kind == RowKind.Stream)

@@ -46,8 +46,7 @@ public sealed class JsonLimitTests
         _cluster[2].CopyByDump("moved", "restored");
         _cluster[0].Ask("JSON.GET", "restored").Text.ShouldBe($"[{numbers},7]");
 
-        _cluster[1].Ask("JSON.SET", "restored", "$[*]", $"\"{new string('x', 1_000)}\"").Text.ShouldStartWith("ERR the document would be over the limit");
-        _cluster[1].Ask("JSON.SET", "restored", "$[*]", $"\"{new string('x', 20)}\"").Text.ShouldStartWith("ERR the document would be over the limit");
+        _cluster[1].Ask("JSON.SET", "restored", "$[*]", $"\"{new string('x', 1_000)}\"").Text.ShouldStartWith("ERR the change is over the limit");
         _cluster[2].Ask("JSON.GET", "restored", "[0]").Text.ShouldBe("0");
     }
 

@@ -202,6 +202,52 @@ public sealed class PagedRestoreTests
         ShouldBeCopyOf(target, source);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1 << 20)]
+    public void A_large_JSON_document_is_restored_as_fragments_and_exported_as_text(int flatBytesMax)
+    {
+        LoopCluster source = Cluster(1), target = Cluster(3), old = Cluster(1, levelMax: 9);
+        string text = $"{{\"z\":[{string.Join(',', Enumerable.Range(0, 5_000))}],\"a\":1}}";
+        source.Do($"JSON.SET json $ {text}", "JSON.SET json .a 2");
+        source.Elapse(5_000);
+        source.Do("JSON.SET json .a 1");
+        old.Do($"JSON.SET json $ {text}");
+
+        foreach (SavedValue value in ValuesOf(source, flatBytesMax))
+        {
+            (value.PagedContent is not null).ShouldBe(flatBytesMax == 0);
+            if (value.PagedContent is null)
+                target.Load(value, isLong: true).ShouldBe("+OK");
+            else
+                Upload(target, value);
+            string error = value.PagedContent is null
+                ? old.Load(value, isLong: true)
+                : Should.Throw<Exception>(() => Upload(old, value)).Message;
+            error.ShouldContain("requires cluster level 10");
+        }
+
+        target.RootOf(2).ShouldBe(source.RootOf(0));
+        Export(target, ReadLimits.ForCommandLine).ShouldBe(Export(old, ReadLimits.ForCommandLine));
+    }
+
+    [Fact]
+    public void An_import_splits_a_JSON_document_that_exceeds_a_record()
+    {
+        LoopCluster target = Cluster(1);
+        var limits = ValueLimits.Of(new Channel(target).CallOrThrow(0, "TORC.RESTORE", "TARGET"));
+        byte[] text = Encoding.ASCII.GetBytes($"[{string.Join(',', Enumerable.Range(0, 30_000))}]");
+        var original = new SavedValue("json"u8.ToArray(), new ValueHead(RowKind.Json, 0), text);
+
+        SavedValue split = limits.ForImport(original);
+
+        limits.ExceededSetting(original).ShouldBe("segment-bytes");
+        limits.ExceededSetting(split).ShouldBeNull();
+        ValueFingerprint.Of(split, nowMs: 0).ShouldBe(ValueFingerprint.Of(original, nowMs: 0));
+        Upload(target, split);
+        target.Ask(0, "JSON.GET", "json", "[-1]").ShouldBe("$5 29999");
+    }
+
     [Fact]
     public void A_manifest_is_refused_if_a_node_is_missing_or_its_totals_are_wrong()
     {

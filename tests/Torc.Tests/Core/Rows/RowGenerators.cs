@@ -15,7 +15,7 @@ internal static class RowGenerators
     private static readonly RowKind[] Collections =
     [
         RowKind.Hash, RowKind.Set, RowKind.SortedSet, RowKind.List, RowKind.Counter, RowKind.Stream, RowKind.Json,
-        RowKind.Suggestions, RowKind.Series, RowKind.Bloom,
+        RowKind.Suggestions, RowKind.Series, RowKind.Bloom, RowKind.JsonFragments,
     ];
 
     /// <summary>

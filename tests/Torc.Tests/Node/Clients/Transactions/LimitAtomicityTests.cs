@@ -37,7 +37,7 @@ public sealed class LimitAtomicityTests
         ["random members"] = ("SRANDMEMBER k -2000000", "a negative count can return at most"),
         ["pattern"] = ($"HSCAN k 0 MATCH *{Repeat("a?", 9_000)}*", "between two stars"),
         ["RESTORE type"] = ("RESTORE k 0 d\t\0\0\0\0\0\0\0\0\0", "Torc does not support RDB type"),
-        ["JSON document"] = ($"JSON.SET k $ \"{Repeat("x", 70_000)}\"", "the document would be over the limit"),
+        ["JSON document"] = ($"JSON.SET k $ [1{Repeat(",1e15", 8_000)}]", "over the limit of"),
         ["JSON path"] = ($"JSON.MGET k $.{Repeat("x", 5_000)}", "the path is over the limit"),
         ["series labels"] = ($"TS.ADD k 1 1 LABELS name {Repeat("x", 17_000)}", "labels are limited"),
         ["suggestion"] = ($"FT.SUGADD k {Repeat("x", 2_000)} 1", "a suggestion must be"),
