@@ -17,7 +17,7 @@ internal sealed class JsonCall
     /// <summary>The cost of parsing one character of a path, charged to the command's work limit.</summary>
     private const int StepsPerPathCharacter = 16;
 
-    private static readonly CollectionFamily Family = new("json", "json", "the size of the values that the path examines");
+    private static readonly CollectionFamily Family = new("json", "json", "the values that the path examines");
 
     private readonly Request _request;
     private readonly int _replyStart;
@@ -72,7 +72,8 @@ internal sealed class JsonCall
     }
 
     /// <summary>Returns the value if it has the expected type, and throws WRONGTYPE otherwise.</summary>
-    public int OfType(int value, JsonType type, string name) => Tree.TypeOf(value) == type ? value : throw WrongType(name, Tree.StoredText(value));
+    public int OfType(int value, JsonType type, string name) =>
+        Tree.TypeOf(value) == type ? value : throw WrongType(name, Tree.StoredText(value));
 
     /// <summary>Parses an optional path, which must be the last argument.</summary>
     public DocumentPath LastPathAt(int index)

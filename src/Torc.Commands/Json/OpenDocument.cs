@@ -120,17 +120,17 @@ internal sealed class OpenDocument : IDisposable
     /// <summary>Writes the changed document to its key. If it throws, nothing has been written.</summary>
     public void Store(ref WriteContext context)
     {
+        // Either form can be the longer one, so a full store could refuse a removal that changes the form.
         if (_list is not null)
         {
             using var patch = new ByteWriter();
-            if (_list.WritePatch(patch) >= Shape!.TextBytesMax / 2)
+            if (_list.WritePatch(patch) >= Shape!.TextBytesMax / 2 || context.IsStoreFull)
             {
                 context.Patch(RowKind.JsonFragments, context.Row.ExpiryMs, patch.Written);
                 return;
             }
             FragmentTree.WriteText(JsonTree.Root, _text);
         }
-        // Fragments are somewhat longer than their text, so a full store could refuse a removal that creates them.
         bool staysText = context.IsLive && context.Row.Kind == RowKind.Json && _text.Length <= context.Row.ValueLength
             && context.IsStoreFull;
         if (_text.Length == 0)

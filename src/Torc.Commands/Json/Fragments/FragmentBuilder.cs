@@ -147,7 +147,7 @@ internal sealed class FragmentBuilder(FragmentShape shape, WriteLimit limit) : I
     {
         root = null;
         if (text[start] is (byte)'[' or (byte)'{')
-            return depth < JsonLimits.DepthMax ? ScanChildren(text, start, depth + 1, out root) : throw JsonLimits.TooDeep;
+            return ScanChildren(text, start, depth + 1, out root);
         if (text[start] != '"')
         {
             while (start < text.Length && text[start] is not ((byte)',' or (byte)']' or (byte)'}'))
@@ -164,9 +164,11 @@ internal sealed class FragmentBuilder(FragmentShape shape, WriteLimit limit) : I
         return end;
     }
 
-    /// <summary>Collects children until the value turns out to be large. An array then packs them as they come.</summary>
+    /// <summary>Collects children until the value proves to be large. An array then packs them at once.</summary>
     private int ScanChildren(ReadOnlySpan<byte> text, int start, int depth, out Fragment? root)
     {
+        if (depth > JsonLimits.DepthMax)
+            throw JsonLimits.TooDeep;
         bool isObject = text[start] == '{';
         int first = _children.Count, at = start + 1;
         List<Fragment>? leaves = null;

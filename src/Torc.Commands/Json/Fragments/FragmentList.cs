@@ -100,7 +100,8 @@ internal sealed class FragmentList : IDisposable
 
     private static void Append(List<Piece> pieces, Piece piece)
     {
-        if (piece.Bytes is null && pieces is [.., { Bytes: null } last] && last.StoredRank + last.Count == piece.StoredRank)
+        if (piece.Bytes is null && pieces is [.., { Bytes: null } last]
+            && last.StoredRank + last.Count == piece.StoredRank)
             pieces[^1] = last with { Count = last.Count + piece.Count };
         else
             pieces.Add(piece with { Rank = pieces.Count == 0 ? 0 : pieces[^1].End });
@@ -124,7 +125,8 @@ internal sealed class FragmentList : IDisposable
         for (int at = IndexOf(rank), end = rank + count; rank < end; rank = _pieces[at++].End)
         {
             Piece piece = _pieces[at];
-            yield return new Piece(rank, Math.Min(piece.End, end) - rank, piece.StoredRank + rank - piece.Rank, piece.Bytes);
+            int storedRank = piece.StoredRank + rank - piece.Rank;
+            yield return new Piece(rank, Math.Min(piece.End, end) - rank, storedRank, piece.Bytes);
         }
     }
 

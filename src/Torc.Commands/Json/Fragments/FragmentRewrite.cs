@@ -80,7 +80,8 @@ internal sealed class FragmentRewrite(FragmentTree fragments, JsonRewrite text, 
             }
             else if (patches.TypeOf(inner) != JsonType.Null)
             {
-                var key = new MemberKey(FragmentCodec.HashOf(patches.Name(inner)), root.Summary.NextSequence + added.Count);
+                long sequence = root.Summary.NextSequence + added.Count;
+                var key = new MemberKey(FragmentCodec.HashOf(patches.Name(inner)), sequence);
                 byte[] merged = text.MergedTextOf(JsonTree.None, patches, inner).ToArray();
                 added.Add(new NewMember(key, patches.NameWithColon(inner).ToArray(), merged));
             }
@@ -104,7 +105,7 @@ internal sealed class FragmentRewrite(FragmentTree fragments, JsonRewrite text, 
         builder.AddBranches(children, to);
     }
 
-    /// <summary>Adds the subtrees that replace a fragment of an array, whose first element has the given index.</summary>
+    /// <summary>Adds the subtrees that replace a fragment of an array, which begins at the given index.</summary>
     private void RewriteElements(Fragment fragment, int index, JsonChange.Elements change, int depth, List<Fragment> to)
     {
         int end = index + fragment.Summary.Count;

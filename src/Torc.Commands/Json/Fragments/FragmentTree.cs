@@ -158,7 +158,8 @@ internal sealed class FragmentTree : IJsonReferences, IDisposable
             if (!Values.IsReference(value))
                 continue;
             var summary = new FragmentSummary(JsonReference.Read(Values.StoredText(value), out _), 0);
-            _references[value] = new LargeValue(new Fragment(Values.TypeOf(value), summary) { Rank = rank, Parent = leaf });
+            var root = new Fragment(Values.TypeOf(value), summary) { Rank = rank, Parent = leaf };
+            _references[value] = new LargeValue(root);
             rank += summary.Fragments;
         }
         leaf.Sequences = [.. _members.Select(static member => member.Sequence)];

@@ -79,7 +79,8 @@ internal sealed class RowDocuments
     /// Gets a document with only the fields that the index uses. The other parts of a large hash or JSON document are
     /// not read. Returns false if that is still more than <see cref="JsonBytesMax"/> of JSON.
     /// </summary>
-    public bool TryGetIndexedFields(IndexDefinition definition, scoped in RowView row, long wallMs, out Document document)
+    public bool TryGetIndexedFields(
+        IndexDefinition definition, scoped in RowView row, long wallMs, out Document document)
     {
         if (row.Kind != RowKind.JsonFragments)
         {

@@ -296,7 +296,8 @@ public sealed class ShardIndexes : IRowObserver
         return read.Wait?.DiskRead;
     }
 
-    private void Put(ShardIndex index, ushort partition, ReadOnlySpan<byte> key, in RowView row, DocumentVersion version)
+    private void Put(
+        ShardIndex index, ushort partition, ReadOnlySpan<byte> key, in RowView row, DocumentVersion version)
     {
         if (Documents.TryGetIndexedFields(index.Entry.Definition, row, _shard.Now.EarliestMs, out Document document))
             index.Part.Put(partition, key, version, row.ExpiryMs, document);

@@ -4,6 +4,7 @@ using Torc.Commands;
 using Torc.Commands.Json;
 using Torc.Commands.Json.Fragments;
 using Torc.Commands.Restore;
+using Torc.Core.Feeds;
 using Torc.Core.Rows;
 using Torc.Node;
 using Torc.Node.Replication.Rows;
@@ -11,6 +12,7 @@ using Torc.Protocols.Resp;
 using Torc.Search.Json;
 using Torc.Storage;
 using Torc.Tests.Commands.Indexes;
+using Torc.Tests.Node.Feeds;
 using Torc.Tests.Node.Feeds.Capture;
 using Torc.Tests.Node.Replication.Paging;
 
@@ -51,14 +53,17 @@ public sealed class JsonFragmentModelTests
     }
 
     [Theory]
-    [InlineData(1, "QUORUM")]
-    [InlineData(3, "QUORUM")]
-    [InlineData(3, "ALL")]
-    public void A_paged_document_survives_transactions_scripts_and_crashes(int nodes, string level)
+    [InlineData(1, "QUORUM", false)]
+    [InlineData(3, "QUORUM", false)]
+    [InlineData(3, "ALL", false)]
+    [InlineData(3, "QUORUM", true)]
+    public void A_paged_document_survives_transactions_scripts_and_crashes(int nodes, string level, bool hasFeed)
     {
-        var random = new SeededRandom((ulong)(nodes + level.Length));
+        var random = new SeededRandom((ulong)(nodes + level.Length + (hasFeed ? 10 : 0)));
         var json = new RandomJson(random);
         FeedClient client = Start(nodes, Tiny, isPaged: true);
+        if (hasFeed)
+            client.Cluster.AddFeed("f", "k", FeedValues.Old | FeedValues.New);
         int paged = 0;
         for (int step = 0; step < 120; step++)
         {
@@ -70,7 +75,8 @@ public sealed class JsonFragmentModelTests
             if (step % 20 == 0)
             {
                 Compare(client, json.NewDocument());
-                Compare(client, ["JSON.MERGE", "k", "$", $"{{\"long\":[{string.Join(',', Enumerable.Range(0, 400))}]}}"]);
+                string numbers = string.Join(',', Enumerable.Range(0, 400));
+                Compare(client, ["JSON.MERGE", "k", "$", $"{{\"long\":[{numbers}]}}"]);
                 client.Cluster.Elapse(3_000);
             }
             Compare(client, random.Below(4) switch
@@ -80,7 +86,9 @@ public sealed class JsonFragmentModelTests
                 2 => [["MULTI"], ["RENAME", "k", "other"], ["RENAME", "other", "k"], json.Write(), ["EXEC"]],
                 _ => (string[][])[json.Write(), json.Read()],
             });
-            Compare(client, ["JSON.GET", "k"]);
+            string document = Compare(client, ["JSON.GET", "k"]);
+            if (hasFeed && client.Read() is [.., { } last] && last["truncated"] is null)
+                (last["new"] ?? "nil").ShouldBe(document);
             CheckStoredForm(client);
             paged += client.Cluster.RowOf(client.Node, "k")?.IsPaged == true ? 1 : 0;
         }
@@ -94,7 +102,8 @@ public sealed class JsonFragmentModelTests
         Compare(client, ["JSON.SET", "k", "$", $"{new string('[', 100)}{{\"a\":1}}{new string(']', 100)}"]);
         foreach (int depth in (int[])[29, 28, 27])
         {
-            string value = new string('[', depth) + new string(']', depth), path = "$" + string.Concat(Enumerable.Repeat("[0]", 100));
+            string value = new string('[', depth) + new string(']', depth);
+            string path = "$" + string.Concat(Enumerable.Repeat("[0]", 100));
             Compare(client, ["JSON.SET", "k", "$..a", value]).StartsWith("ERR recursion").ShouldBe(depth > 27);
             Compare(client, ["JSON.SET", "k", path + ".b", value]);
             Compare(client, ["JSON.MERGE", "k", path, $"{{\"c\":{value}}}"]);
@@ -108,8 +117,10 @@ public sealed class JsonFragmentModelTests
     public void Large_values_are_compared_like_text()
     {
         FeedClient client = Start(1, Tiny, isPaged: false);
-        string[] members = [.. Enumerable.Range(0, 30).Select(static at => $"\"m{at}\":[{at},\"{new string('x', at * 3)}\"]")];
-        string one = $"{{{string.Join(',', members)}}}", reversed = $"{{{string.Join(',', Enumerable.Reverse(members))}}}";
+        string[] members =
+            [.. Enumerable.Range(0, 30).Select(static at => $"\"m{at}\":[{at},\"{new string('x', at * 3)}\"]")];
+        string one = $"{{{string.Join(',', members)}}}";
+        string reversed = $"{{{string.Join(',', Enumerable.Reverse(members))}}}";
         Compare(client, ["JSON.SET", "k", "$", $"[1,{one.Replace("xx\"]}", "xy\"]}")},{one},{reversed}]"]);
 
         Compare(client, ["JSON.ARRINDEX", "k", ".", reversed]).ShouldBe("2");
@@ -179,7 +190,7 @@ public sealed class JsonFragmentModelTests
         return new FeedClient(new IndexedCluster(nodes, partitions: 2, shards: 1, storage, options));
     }
 
-    /// <summary>Validates the row, which also finds any fragment that nothing refers to, and returns its kind.</summary>
+    /// <summary>Validates the row, which also finds orphaned fragments, and returns its kind.</summary>
     private static RowKind CheckStoredForm(FeedClient client)
     {
         RespValue stored = client.Call("TORC.READ", "k", "0", "10000000");

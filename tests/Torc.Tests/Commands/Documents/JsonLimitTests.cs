@@ -46,7 +46,8 @@ public sealed class JsonLimitTests
         _cluster[2].CopyByDump("moved", "restored");
         _cluster[0].Ask("JSON.GET", "restored").Text.ShouldBe($"[{numbers},7]");
 
-        _cluster[1].Ask("JSON.SET", "restored", "$[*]", $"\"{new string('x', 1_000)}\"").Text.ShouldStartWith("ERR the change is over the limit");
+        _cluster[1].Ask("JSON.SET", "restored", "$[*]", $"\"{new string('x', 1_000)}\"").Text
+            .ShouldStartWith("ERR the change is over the limit");
         _cluster[2].Ask("JSON.GET", "restored", "[0]").Text.ShouldBe("0");
     }
 

@@ -1,3 +1,4 @@
+using Torc.Base;
 using Torc.Commands.Restore;
 using Torc.Core.Feeds;
 using Torc.Core.Maps;
@@ -56,8 +57,11 @@ public sealed class LargeJsonTests
         ShouldBeCheap("JSON.OBJLEN k .users", "19999");
         ShouldBeCheap("JSON.STRAPPEND k .text \"y\"", "500001");
         ShouldBeCheap("JSON.OBJKEYS k", "[n items users text]");
-        ShouldBeCheap("JSON.ARRTRIM k .items 10001 10003", "3");
-        ShouldBeCheap("JSON.DEL k .users", "1");
+
+        // Removing most of a row starts a checkpoint, so only the edits themselves are measured.
+        long sent = Loop.BytesSent;
+        _client.Run("JSON.ARRTRIM k .items 10001 10003", "JSON.DEL k .users").ShouldBe("3 1");
+        (Loop.BytesSent - sent).ShouldBeLessThan(12_000);
 
         _client.Run("JSON.DEL k .text", "JSON.GET k $.items[*].n").ShouldBe("1 [10000,10001,10002]");
         KindOf("k").ShouldBe(RowKind.Json);
@@ -83,8 +87,10 @@ public sealed class LargeJsonTests
         _client.Run("TYPE k:1", "OBJECT ENCODING k:1").ShouldBe("ReJSON-RL raw");
         _client.Run("SCAN 0 TYPE ReJSON-RL COUNT 1000").ShouldBe("[0 [k:1]]");
         _client.Call("FT.SEARCH", "i", "@n:[1 1]").Items[2].Items[1].Text.ShouldBe(changed);
-        _client.Call("FT.SEARCH", "all", "@n:[1 1]", "RETURN", "1", "$.items[7].n").Items[2].Items[1].Text.ShouldBe("7");
-        FeedClient.Text(_client.Call("FT.AGGREGATE", "i", "*", "LOAD", "3", "$.items[9].n", "AS", "x")).ShouldContain("[x 9]");
+        _client.Call("FT.SEARCH", "all", "@n:[1 1]", "RETURN", "1", "$.items[7].n")
+            .Items[2].Items[1].Text.ShouldBe("7");
+        FeedClient.Text(_client.Call("FT.AGGREGATE", "i", "*", "LOAD", "3", "$.items[9].n", "AS", "x"))
+            .ShouldContain("[x 9]");
         _client.Run("TORC.WATCH k:").ShouldContain($"[k:1 ReJSON-RL {changed}]");
         const string script = "return {map = function(_, value) emit('n', #value.items) end, "
             + "reduce = function(_, values) return values[1] end}";
@@ -114,6 +120,23 @@ public sealed class LargeJsonTests
     }
 
     [Fact]
+    public void Changes_continue_while_a_replica_is_down_and_reach_it_when_it_returns()
+    {
+        Start(nodes: 3, isPaged: true);
+        _client.Run($"JSON.SET k $ {Document(3_000)}", "JSON.SET k .head.n 1").ShouldBe("OK OK");
+        Loop.Elapse(5_000);
+        Loop.Kill(2);
+        Loop.Elapse(5_000);
+
+        _client.Run("JSON.ARRTRIM k .items 100 2000", "JSON.NUMINCRBY k .items[5].n 1000").ShouldBe("1901 1105");
+        Loop.Crash(2, new SeededRandom(1));
+
+        Loop.RowOf(2, "k")!.Length.ShouldBe(Loop.RowOf(0, "k")!.Length);
+        _client.Node = 2;
+        _client.Run("TORC.CONSISTENCY READ ONE", "JSON.GET k $.items[4:6].n").ShouldBe("OK [104,1105]");
+    }
+
+    [Fact]
     public void A_document_from_an_older_level_keeps_its_limit_until_the_upgrade_and_is_split_by_its_next_change()
     {
         Start(nodes: 1, isPaged: true, ClusterLevel.JsonFragments - 1);
@@ -139,7 +162,8 @@ public sealed class LargeJsonTests
         string text = Document(3_000), longest = $"\"{new string('x', RecordBytes - 1_000)}\"";
         _client.Run($"JSON.SET k $ {text}");
 
-        _client.Run($"JSON.SET k $.items[*] \"{new string('x', 999)}\"").ShouldStartWith("ERR the change is over the limit");
+        _client.Run($"JSON.SET k $.items[*] \"{new string('x', 999)}\"")
+            .ShouldStartWith("ERR the change is over the limit");
         _client.Run($"JSON.SET k $ {longest}").ShouldContain("limit");
 
         _client.Run("JSON.GET k").ShouldBe(text);
@@ -178,7 +202,12 @@ public sealed class LargeJsonTests
             UnpagedBytesMax = isPaged ? 32 << 10 : int.MaxValue,
         };
         var options = new NodeOptions { ChunkedRowBytesMin = isPaged ? 32 << 10 : 1 << 20, Paging = paging };
-        var storage = new StorageOptions { SegmentBytes = 2 * recordBytes, Mode = mode, LargeRows = new LargeCollections() };
+        var storage = new StorageOptions
+        {
+            SegmentBytes = 2 * recordBytes,
+            Mode = mode,
+            LargeRows = new LargeCollections(),
+        };
         _cluster = new IndexedCluster(nodes, partitions: 1, shards: 1, storage, options, levelMax: level);
         _client = new FeedClient(_cluster);
     }

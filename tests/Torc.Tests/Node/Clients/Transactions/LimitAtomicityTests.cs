@@ -234,7 +234,7 @@ public sealed class LimitAtomicityTests
         cluster.Elapse(1_000);
 
         string reply = cluster[0].TakeOutput();
-        reply.ShouldMatch($"^:1 -ERR {error}[^:]*:[^:]* :2 -ERR the reply is over the limit.* \\+OK$");
+        reply.ShouldMatch($"^:1 -ERR [^:]*{error}[^:]*:[^:]* :2 -ERR the reply is over the limit.* \\+OK$");
         reply.ShouldNotContain("changed nothing");
         cluster.Ask(0, "GET", "live").ShouldBe("$3 new");
     }
