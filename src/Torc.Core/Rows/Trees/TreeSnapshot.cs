@@ -93,7 +93,12 @@ internal sealed class TreeSnapshot : INodeSequence
         {
             _value.Nodes.WriteLeaf(leaf, _bytes);
         }
-        catch (PageFaultException fault) when (fault.Fault == PageFault.Cold && _path.Count > 0)
+        catch (PageFaultException fault) when (fault is { Fault: PageFault.Damaged, Nodes.Count: 0 })
+        {
+            throw new PageFaultException(PageFault.Damaged, leaf.IdToRead); // the next replay checks the edit
+        }
+        catch (PageFaultException fault)
+            when (fault.Fault == PageFault.Cold && _path.Count > 0 && _path.Peek().Node.Level > 0)
         {
             (TreeNode parent, int next) = _path.Peek();
             IEnumerable<ChunkId> following = parent.ChildRefs[next..].ToArray()

@@ -112,7 +112,7 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
     public void OnTurnEnded()
     {
         NodeCache cache = paging.Cache;
-        if (Rows.Count == 0 && cache.Bytes == 0 && !_wakesWaiters && _releases.Count == 0)
+        if (Rows.Count == 0 && cache.Bytes == 0 && !_wakesWaiters && _releases.Count == 0 && !IsFull)
             return;
         long budget = BytesMax;
         _releases.RemoveAll(static release => release.Work.IsOver);

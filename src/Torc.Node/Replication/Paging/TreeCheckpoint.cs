@@ -163,16 +163,16 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
     {
         foreach (ChunkId following in fault.Nodes.Skip(1))
             owner.Trees.Load(following, holdsRecordView: false);
-        var search = new ChunkSearch(this, owner.Trees, [.. fault.Nodes.Take(1)]);
+        var search = new ChunkSearch(this, owner.Trees, [fault.Nodes[0]]);
         foreach (PendingIoWait wait in search.Run(storesLocally: true))
             yield return wait;
-        if (search.Found is [{ } leaf])
+        if (search.Found[0] is { } leaf && fault.IsTemporary)
         {
             Shard.Paging.Cache.Add(fault.Nodes[0], leaf);
         }
         else if (MayContinue)
         {
-            owner.Trees.MissingNode = fault.Nodes.Count > 0 ? fault.Nodes[0] : null;
+            owner.Trees.MissingNode = fault.Nodes[0];
             row.Reopen();
             owner.OnUnreadable();
         }

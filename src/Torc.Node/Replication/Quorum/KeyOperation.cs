@@ -361,10 +361,10 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     /// Parks a stalled write until writers are no longer slowed down. Otherwise its handler, which may be expensive,
     /// would run again after every write to the log.
     /// </summary>
-    protected void ParkWhileThrottled()
+    protected void ParkWhileThrottled(bool waitsForMemory)
     {
         _waitsForStore = Shard.Store.IsThrottling;
-        _waitsForMemory = Shard.Paging.Memory.IsFull;
+        _waitsForMemory = waitsForMemory;
         Park(null);
     }
 

@@ -396,9 +396,9 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
 
     protected void OnNotApplied(in ApplyResult applied, in RowView delta)
     {
-        if (applied.Outcome == ApplyOutcome.Stalled && delta.Large is LargeEdit)
+        if (applied.Outcome == ApplyOutcome.Stalled && delta.Large is LargeEdit edit)
         {
-            ParkWhileThrottled();
+            ParkWhileThrottled(Shard.Chunks.MustWaitForMemory(edit));
             return;
         }
         if (applied.Outcome == ApplyOutcome.RejectedByPromise)
