@@ -23,6 +23,11 @@ class RuleTests(unittest.TestCase):
         self.assertTrue(row([1, 10, 100], []).is_cliff())
         self.assertFalse(row([1, 10, 100], [], is_linear=True).is_cliff())
 
+    def test_an_exception_may_grow_linearly_but_no_faster(self):
+        for torc, is_cliff in (([1, 10, 100], False), ([1, 10, 400], True)):
+            exception = Row("hash", "RENAME", False, Latencies(torc), Latencies([1, 1, 1]), is_exception=True)
+            self.assertEqual(exception.is_cliff(), is_cliff)
+
     def test_an_error_is_a_cliff_even_inside_a_transaction(self) -> None:
         error = scenario.first_error([b"OK", [1, Error("ERR too large")]])
         self.assertTrue(Row("hash", "EXEC", True, Latencies(error=error), Latencies([1, 1, 1])).is_cliff())

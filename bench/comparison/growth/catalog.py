@@ -10,6 +10,7 @@ from comparison.client import Command
 BATCH_ELEMENTS = 100
 VALUE = "v" * 64
 LINEAR = "O(N) "
+EXCEPTION = "EXCEPTION "
 DUMP = "<dump>"
 WORD = re.compile(r"'([^']*)'|(\S+)")
 PLACEHOLDER = re.compile(r"<(\w+)>")
@@ -40,9 +41,13 @@ class Case:
     def is_linear(self) -> bool:
         return self.line.startswith(LINEAR)
 
+    @property
+    def is_exception(self) -> bool:
+        return self.line.startswith(EXCEPTION)
+
     def steps(self, names: dict[str, str], dump: bytes) -> Iterator[tuple[Command, bool]]:
         """Yields each command, and whether it is measured."""
-        for step in self.line.removeprefix(LINEAR).split(" ; "):
+        for step in self.line.removeprefix(LINEAR).removeprefix(EXCEPTION).split(" ; "):
             words = words_of(step.removeprefix("~"))
             yield [dump if word == DUMP else expand([word], names)[0] for word in words], not step.startswith("~")
 

@@ -26,11 +26,16 @@ class Row:
     is_linear: bool
     torc: Latencies
     redis: Latencies
+    is_exception: bool = False
 
     def excess(self) -> float:
-        """How much more the latency grows than in Redis, or than its documentation says if Redis lacks the command."""
+        """How much more the latency grows than in Redis, or than its documentation says if Redis lacks the command.
+
+        One of the manual's exceptions is compared with linear growth instead.
+        """
         growths = self.torc.growths()
-        expected = self.redis.growths() or [SIZE_FACTOR if self.is_linear else 1] * len(growths)
+        documented = [SIZE_FACTOR if self.is_linear or self.is_exception else 1] * len(growths)
+        expected = documented if self.is_exception else self.redis.growths() or documented
         return max((own / peer for own, peer in zip(growths, expected)), default=0)
 
     def is_cliff(self) -> bool:
@@ -40,7 +45,7 @@ class Row:
 def print_rows(title: str, sizes: list[int], rows: list[Row]) -> None:
     print(f"\n### {title}: {sum(row.is_cliff() for row in rows)} cliffs in {len(rows)} cases\n")
     print(f"Median latencies in ms. A cliff is an error, or a latency that grows more than {EXCESS_MAX} times as much "
-          "as in Redis from one size to the next.\n")
+          "as in Redis from one size to the next. A case marked EXCEPTION is compared with linear growth instead.\n")
     report.print_table(
         ["Value and commands", *(f"At {size:,}" for size in sizes), f"Redis at {sizes[-1]:,}", "Growth against Redis"],
         [cells_of(row, len(sizes)) for row in sorted(rows, key=lambda row: not row.is_cliff())])

@@ -32,7 +32,8 @@ internal static class BrokenSweeps
 
     private static bool IsStoringNodes(ChunkOwner owner) => owner.IsRunning<TreeCheckpoint>() || owner.IsRunning<ChunkFetch>();
 
-    private static bool IsClaimed(Shard shard, StoredNode node) => IsStoringNodes(shard.Chunks.OwnerOf(node.RowKey));
+    private static bool IsClaimed(Shard shard, StoredNode node) =>
+        IsStoringNodes(shard.Chunks.Table.OfStorageName(node.StorageName));
 
     private static void Delete(Shard shard, IEnumerable<StoredNode> nodes)
     {

@@ -14,6 +14,8 @@ internal sealed class CollectionClient
 {
     private const int OrderInvariant = 5, FirstClient = 2_900;
     private const long TimeoutMicros = 8_000_000, RetryMicros = 300_000;
+    private const string RenameIfPresent =
+        "if redis.call('EXISTS', KEYS[1]) == 1 then redis.call('RENAME', KEYS[1], KEYS[2]) end return 1";
 
     private readonly CallerContext _context;
     private readonly SeededRandom _random;
@@ -21,6 +23,7 @@ internal sealed class CollectionClient
     private readonly ICollectionCommands _commands;
     private readonly PagingWorkload _workload;
     private readonly string _prefix;
+    private readonly bool _hasHashTag;
     private readonly List<string> _keys = [];
     private readonly List<(long AtMicros, string What)> _wrongReplies = [];
     private PossibleStates _states = new();
@@ -37,6 +40,9 @@ internal sealed class CollectionClient
             : new CollectionCommands(kind, random.Fork("commands"));
         _workload = workload;
         _prefix = $"tree{number}.{kind}.";
+        // Keys with one hash tag share a partition, so a rename hands the value over instead of copying it.
+        _hasHashTag = number % 2 == 0;
+        _prefix = _hasHashTag ? $"{{{_prefix}}}" : _prefix;
         _keys.Add(NextKey);
     }
 
@@ -87,6 +93,8 @@ internal sealed class CollectionClient
             Move(_random.Chance(0.5) ? "RENAME" : "COPY");
         else if (choice == 36 && !_states.MayBeEmpty)
             MoveAmongWrites(_random.Chance(0.5) ? "RENAME" : "COPY");
+        else if (choice is 37 or 38 && _hasHashTag && !_states.MayBeEmpty)
+            RenameAmongOldValues();
         else
             Write([.. Enumerable.Range(0, choice < 50 ? 3 : 1)
                 .Select(_ => _commands.NextWrite(Key, _workload.SetsTtls))]);
@@ -141,6 +149,22 @@ internal sealed class CollectionClient
         Move(
             [["MULTI"], before.Command, [command, Key, NextKey], after.Command, unrelated, ["EXEC"]],
             state => after.Apply(before.Apply(state)));
+    }
+
+    /// <summary>
+    /// Renames the collection, and moves the values of earlier keys in a chain and over each other. Those keys are not
+    /// read again, but their tree nodes must stay complete.
+    /// </summary>
+    private void RenameAmongOldValues()
+    {
+        string live = $"{_prefix}live", staging = $"{_prefix}staging";
+        Move(
+            [
+                ["MULTI"], ["EVAL", RenameIfPresent, "2", live, $"{_prefix}old"],
+                ["EVAL", RenameIfPresent, "2", staging, live], ["RENAME", Key, NextKey], ["COPY", NextKey, staging],
+                ["EXEC"],
+            ],
+            static state => state);
     }
 
     private void Move(string[][] commands, Func<CollectionState, CollectionState> writes) => Call(commands, reply =>

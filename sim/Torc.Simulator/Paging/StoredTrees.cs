@@ -5,6 +5,7 @@ using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Simulator.Disks;
@@ -13,10 +14,10 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Paging;
 
-/// <summary>A tree node of a paged collection, and the key that it belongs to.</summary>
+/// <summary>A tree node of a paged collection, and the storage name that it is stored under.</summary>
 internal readonly record struct StoredNode(ushort Partition, byte Keyspace, string Key, ChunkId Id)
 {
-    public RecordKey RowKey => new(Keyspace, Partition, Encoding.Latin1.GetBytes(Key));
+    public RecordKey StorageName => new(Keyspace, Partition, Encoding.Latin1.GetBytes(Key));
 
     public RecordKey RecordKey =>
         new(KeyspaceSettings.TreeNodesId, Partition, (byte[])[.. Id.ToArray(), Keyspace, .. Encoding.Latin1.GetBytes(Key)]);
@@ -55,8 +56,8 @@ internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
     {
         foreach (ChunkOwner owner in shard.Chunks.Owners)
         {
-            string name = Encoding.Latin1.GetString(owner.Key.Key);
-            var key = new StoredNode(owner.Key.Partition, owner.Key.Keyspace, name, default);
+            string name = Encoding.Latin1.GetString(owner.StorageName.Key);
+            var key = new StoredNode(owner.Partition, owner.StorageName.Keyspace, name, default);
             foreach (OwnedTrees.Lease lease in owner.Trees.Leases.Where(static lease => lease.IsComplete))
                 Walk(key, lease.Roots, "a lease");
         }
@@ -80,16 +81,23 @@ internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
     private void WalkRows(byte keyspace, ushort partition)
     {
         Version flushed = shard.FlushWatermarkOf(keyspace, partition);
-        List<(string Key, TreeRoots Roots)> rows = [];
+        List<(StoredNode Name, TreeRoots Roots)> rows = [];
         Scan(keyspace, partition, (in RecordView record) =>
         {
-            if (LocalRows.TryDecode(record, out RowView row) && row.Large?.Manifest?.Trees is { } roots
-                && row.MaxVersion > flushed && !IsUnderRepair(new RecordKey(keyspace, partition, record.Key)))
-                rows.Add((Encoding.Latin1.GetString(record.Key), roots));
+            var key = new RecordKey(keyspace, partition, record.Key);
+            if (!LocalRows.TryDecode(record, out RowView row) || row.Large?.Manifest?.Trees is not { } roots
+                || row.MaxVersion <= flushed || IsUnderRepair(key) || IsBeingHandedOver(key))
+                return;
+            RecordKey name = shard.Chunks.Table.Find(key) is { } owner ? owner.StorageName : key;
+            rows.Add((new StoredNode(partition, name.Keyspace, Encoding.Latin1.GetString(name.Key), default), roots));
         });
-        foreach ((string key, TreeRoots roots) in rows)
-            Walk(new StoredNode(partition, keyspace, key, default), roots, "the manifest");
+        foreach ((StoredNode name, TreeRoots roots) in rows)
+            Walk(name, roots, "the manifest");
     }
+
+    /// <summary>Returns whether a rename may have reassigned the key's nodes, and not stored its row yet.</summary>
+    private bool IsBeingHandedOver(in RecordKey key) =>
+        shard.Locks.HolderOf(Promises.DbKeyHashOf(key), onlyWrites: true)?.Moves is { MayHaveAssignedOwners: true };
 
     /// <summary>
     /// Returns whether a row may legitimately lack nodes because recovery found unreadable records: either the

@@ -160,7 +160,9 @@ internal sealed class RootsJob : ShardJob
 
     private bool TryRead(byte[] key, ChunkId chunk, out byte[]? bytes, out ColdRead? cold)
     {
-        FindOutcome found = Shard.Store.Find(ChunkOwner.KeyOf(chunk, new RecordKey(Keyspace, Partitions[0], key)), CompletedRead, out RecordView record, out cold);
+        RecordKey name = Shard.Chunks.Table.StorageNameOf(new RecordKey(Keyspace, Partitions[0], key));
+        FindOutcome found =
+            Shard.Store.Find(ChunkOwner.KeyOf(chunk, name), CompletedRead, out RecordView record, out cold);
         bytes = found == FindOutcome.Found ? record.Row.ToArray() : null;
         return found != FindOutcome.Cold;
     }

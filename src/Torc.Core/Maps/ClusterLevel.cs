@@ -318,6 +318,9 @@ public static class ClusterLevel
     /// <summary>From this level on a large JSON document is stored in fragments.</summary>
     public const byte JsonFragments = 10;
 
+    /// <summary>From this level on a rename within a partition gives a value's chunks to the new key.</summary>
+    public const byte Handovers = 10;
+
     /// <summary>From this level on a scan sends its pattern to the other replicas, which read no values.</summary>
     public const byte ScanPatterns = 10;
 

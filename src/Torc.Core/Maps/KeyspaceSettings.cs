@@ -36,6 +36,9 @@ public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, Consistenc
     /// <summary>Holds the lost writes of active-active databases. It is local to this node.</summary>
     public const byte ConflictsId = 250;
 
+    /// <summary>Says which key owns the chunks of a renamed value. It is local to this node.</summary>
+    public const byte ChunkOwnersId = 249;
+
     /// <summary>Holds the hints that this node keeps for replicas that are down. It is local to this node.</summary>
     public const byte HintsId = 253;
 

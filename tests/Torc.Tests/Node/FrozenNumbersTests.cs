@@ -81,6 +81,7 @@ public class FrozenNumbersTests
     public void Internal_keyspaces_keep_their_numbers()
     {
         KeyspaceSettings.UserKeyspacesMax.ShouldBe(16);
+        KeyspaceSettings.ChunkOwnersId.ShouldBe((byte)249);
         KeyspaceSettings.ConflictsId.ShouldBe((byte)250);
         KeyspaceSettings.TreeNodesId.ShouldBe((byte)251);
         KeyspaceSettings.ChunksId.ShouldBe((byte)252);

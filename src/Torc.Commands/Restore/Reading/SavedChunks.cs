@@ -11,23 +11,28 @@ namespace Torc.Commands.Restore.Reading;
 /// </summary>
 internal sealed class SavedChunks(SavedLog[] logs, byte keyspace, ushort partition, byte[] key)
 {
-    public byte[]? FindChunk(ChunkId chunk) => Find(KeyOf(chunk));
+    private readonly (SavedLog Log, byte[] StorageName)[] _places =
+    [
+        .. logs.SelectMany(log => log.StorageNamesOf([keyspace, .. key]), static (log, name) => (log, name)),
+    ];
 
-    public byte[]? FindNode(ChunkId node) => Find(NodeKeyOf(node));
+    public byte[]? FindChunk(ChunkId chunk) => Find(KeyspaceSettings.ChunksId, chunk);
+
+    public byte[]? FindNode(ChunkId node) => Find(KeyspaceSettings.TreeNodesId, node);
 
     /// <summary>Returns whether any log has the tree node, without reading it.</summary>
-    public bool HasNode(ChunkId node) => Array.Exists(logs, log => log.Has(NodeKeyOf(node)));
-
-    private RecordKey KeyOf(ChunkId chunk) => ChunkOwner.KeyOf(chunk, new RecordKey(keyspace, partition, key));
+    public bool HasNode(ChunkId node) =>
+        Array.Exists(_places, place => place.Log.Has(KeyOf(KeyspaceSettings.TreeNodesId, node, place.StorageName)));
 
     /// <summary>Tree nodes are named like chunks, but are stored in their own internal keyspace.</summary>
-    private RecordKey NodeKeyOf(ChunkId node) => new(KeyspaceSettings.TreeNodesId, partition, KeyOf(node).Key);
+    private RecordKey KeyOf(byte storedIn, ChunkId id, byte[] storageName) =>
+        new(storedIn, partition, ChunkOwner.KeyOf(id, OwnerRecord.Decode(storageName, partition)).Key);
 
-    private byte[]? Find(in RecordKey name)
+    private byte[]? Find(byte storedIn, ChunkId id)
     {
-        foreach (SavedLog log in logs)
+        foreach ((SavedLog log, byte[] storageName) in _places)
         {
-            if (log.FindChunk(name) is { } bytes)
+            if (log.FindChunk(KeyOf(storedIn, id, storageName)) is { } bytes)
                 return bytes;
         }
         return null;

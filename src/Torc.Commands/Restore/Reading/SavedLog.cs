@@ -1,4 +1,5 @@
 using Torc.Core.Clocks;
+using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.TombstoneGc;
@@ -36,6 +37,7 @@ public sealed class SavedLog : IDisposable
     private readonly GcWatermarks? _gcWatermarks;
     private readonly List<Damage> _damages;
     private readonly ILookup<ushort, LegacyBatch> _legacyBatches;
+    private readonly ILookup<string, byte[]>? _storageNames; // by key, for the keys of renamed values
 
     /// <summary>Reads and verifies every record, and reports unreadable data in <see cref="Damages"/>.</summary>
     /// <param name="shard">Identifies the log.</param>
@@ -70,6 +72,8 @@ public sealed class SavedLog : IDisposable
             else
                 PreparedBatches.Add(part);
         }
+        _storageNames = ReadStorageNames(partitions)
+            .ToLookup(static pair => Convert.ToHexString(pair.Key), static pair => pair.StorageName);
     }
 
     /// <summary>A read-only view of the log's files as they were at the backup's end offset.</summary>
@@ -112,6 +116,13 @@ public sealed class SavedLog : IDisposable
     /// <summary>Returns a key's row, or null if the key has no readable record.</summary>
     internal SavedRow? Find(in RecordKey key) => TryFind(key, out RecordView record) ? RowOf(record) : null;
 
+    /// <summary>
+    /// Returns the names under which this log may store the chunks of a key, encoded as in <see cref="OwnerRecord"/>.
+    /// There are several if the log ends during a rename or soon after it.
+    /// </summary>
+    internal IEnumerable<byte[]> StorageNamesOf(byte[] key) =>
+        (_storageNames?[Convert.ToHexString(key)] ?? []).Append(key);
+
     internal byte[]? FindChunk(in RecordKey key) => TryFind(key, out RecordView record) ? record.Row.ToArray() : null;
 
     /// <summary>Looks only at the key directory, so a rare hash collision makes it true for a missing record.</summary>
@@ -139,6 +150,23 @@ public sealed class SavedLog : IDisposable
             from = end;
         }
         while (from != 0);
+    }
+
+    private IEnumerable<(byte[] Key, byte[] StorageName)> ReadStorageNames(int partitions)
+    {
+        for (ushort partition = 0; partition < partitions; partition++)
+        {
+            foreach (OwnerRecord record in OwnerRecord.ReadAll(_store!, Files, partition))
+            {
+                yield return (record.Key, record.StorageName);
+                yield return (record.PreviousKey, record.StorageName);
+            }
+        }
+        foreach (BatchKey key in PreparedBatches.SelectMany(static part => part.Keys))
+        {
+            if (key.Entry.Origin is { } origin)
+                yield return (OwnerRecord.Encode(key.RecordKey), origin.StorageName);
+        }
     }
 
     private bool TryFind(in RecordKey key, out RecordView record)

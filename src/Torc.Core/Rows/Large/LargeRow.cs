@@ -170,6 +170,21 @@ public sealed class LargeRow : LargeValue
         return head.Kind is not (RowKind.None or RowKind.Json) && head.Attributes.IsNone && row.IsSummary(version, summary, out _) ? row : null;
     }
 
+    /// <summary>Returns a chunked row's manifest as a separate row.</summary>
+    public LargeRow UnloadedCopy(Version version) => FromManifest(version, Encoded)!;
+
+    /// <summary>Turns a chunked row into that of the key to which its value moves.</summary>
+    /// <param name="moved">The new key's row, of which only the summary is used.</param>
+    /// <param name="patch">The changes that the value gets as it moves, if any.</param>
+    public void Become(in RowView moved, ReadOnlySpan<byte> patch)
+    {
+        DifferenceLog = null;
+        if (!patch.IsEmpty)
+            Apply(Patch(moved.MaxVersion, moved.ExpiryMs, patch).Difference);
+        _summary = ((LargeRow)moved.Large!)._summary;
+        ReleaseFlattened();
+    }
+
     /// <summary>Reads the nodes that a lookup by name needs. It may throw a page fault.</summary>
     public void LoadNodesFor(ReadOnlySpan<byte> name)
     {

@@ -59,6 +59,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private int _attempts, _slowAttempts; // _slowAttempts counts the commits that aborted for taking too long
     private bool _isConfirmed; // the reads were validated after the last key was held
     private bool _isRerunPlanned; // this attempt has only prepared the next one, and has lost no race
+    private bool _copiesValues; // too few replicas could hand over a moved value
 
     // The current round of requests to coordinators, in the phases Holding and Evaluating.
     private readonly List<TransactionRow> _asked = []; // in the order of the requests
@@ -569,7 +570,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private bool TrySendChunks()
     {
         Shard anyShard = Session.Node.Shards[0];
-        foreach (TransactionRow row in _rows.Held.Where(row => row.NeedsChunks(anyShard.For.Core)))
+        if (MayMoveValues && !_copiesValues)
+            Handovers.Choose(_rows.Held, Session.View.Map!, anyShard.For.Core);
+        foreach (TransactionRow row in _rows.Held.Where(row => row.NeedsChunks(anyShard.For.Core) && !row.IsHandedOver))
         {
             // The chunks of a manifest were stored before the transaction began, unless it was moved from another key,
             // or extends a string on the chunks of the key's coordinator, which the other replicas need not share.
@@ -618,8 +621,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         }
         if (TryKeepTurn(commit))
             return;
-        if (_attempts < AttemptsMax / 2 && commit.TryRepairFullRows(_context))
+        bool mustCopy = Handovers.HaveFailed(commit.Result, _rows.Held);
+        if (mustCopy || (_attempts < AttemptsMax / 2 && commit.TryRepairFullRows(_context)))
         {
+            _copiesValues |= mustCopy;
             _isRerunPlanned = true;
             RunAgain();
             return;

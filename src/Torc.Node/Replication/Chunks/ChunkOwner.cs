@@ -11,7 +11,8 @@ namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
 /// The chunks that this node stores for one key, and the <see cref="PendingIo"/> tasks that are running for that key.
-/// Each chunk is a record in the key's partition, named <c>id 20 | keyspace u8 | key</c>.
+/// Each chunk is a record in the key's partition, named <c>id 20 | keyspace u8 | storage name</c>. The storage name is
+/// the key, unless a rename has given the chunks to another key (<see cref="OwnerTable"/>).
 /// </summary>
 internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort partition, byte[] name) : IChunkStore
 {
@@ -24,16 +25,37 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
 
     private readonly List<PendingIo> _tasks = [];
 
+    private (byte Keyspace, byte[] Name)? _key; // null if the key is the storage name
     private OwnedTrees? _trees;
+    private int _pins;
     private long _refusedUntilMicros;
 
     public ShardForChunks Shard => shard;
 
     public OwnedTrees Trees => _trees ??= new OwnedTrees(this); // the key's page trees, for a paged collection
 
-    /// <summary>Nothing would be lost if this object were dropped.</summary>
+    /// <summary>There are no chunks, tasks or leases to keep track of.</summary>
     public bool IsIdle => Chunks.Count == 0 && !IsDamaged && _trees is not { IsIdle: false } && !IsRunning<PendingIo>()
-        && shard.Now.MonotonicMicros >= IoDelayUntilMicros && !NeedsIdleCheckpoint;
+        && shard.Now.MonotonicMicros >= IoDelayUntilMicros && !NeedsIdleCheckpoint && !IsPinned;
+
+    /// <summary>Whether this object, and its <see cref="OwnerRecord"/> if it has one, can be dropped.</summary>
+    public bool MayBeForgotten => IsIdle && (IsUnused || (IsNamedAfterKey && !IsRecorded));
+
+    /// <summary>
+    /// The last <see cref="ChunkSweep"/> found this owner idle and its row not chunked, and nothing has used it since.
+    /// </summary>
+    public bool IsUnused { get; set; }
+
+    /// <summary>Whether no key has this owner, so that it has no row. <see cref="Key"/> is then its last key.</summary>
+    public bool IsDetached { get; set; } = true;
+
+    /// <summary>Whether the log has an <see cref="OwnerRecord"/> for the storage name.</summary>
+    public bool IsRecorded { get; set; }
+
+    public bool IsNamedAfterKey => _key is null;
+
+    /// <summary>Whether a <see cref="ValueHandover"/> is under way, during which no garbage is marked.</summary>
+    public bool IsPinned => _pins > 0;
 
     public IEnumerable<PendingIo> Tasks => _tasks.Where(static task => !task.IsOver);
 
@@ -47,7 +69,11 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
 
     bool IChunkStore.HoldsTreeNodes => false;
 
-    public RecordKey Key => new(keyspace, partition, name);
+    public ushort Partition => partition;
+
+    public RecordKey Key => _key is { } key ? new(key.Keyspace, partition, key.Name) : StorageName;
+
+    public RecordKey StorageName => new(keyspace, partition, name);
 
     /// <summary>
     /// The chunks that are known to be stored here, each with the time until which it is retained if the row does not
@@ -104,12 +130,31 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     {
         get
         {
-            shard.Store.Find(Key, null, out RecordView record, out _);
+            FindRow(null, out RecordView record, out _);
             var large = record.Large as LargeCollection;
             large?.Pin(shard);
             return large?.Row;
         }
     }
+
+    public void SetKey(in RecordKey key) =>
+        _key = key.Keyspace == keyspace && key.Key.SequenceEqual(name) ? null : (key.Keyspace, key.Key.ToArray());
+
+    /// <summary>Finds the record of the row that these chunks belong to.</summary>
+    public FindOutcome FindRow(ColdRead? finished, out RecordView record, out ColdRead? cold)
+    {
+        record = default;
+        cold = null;
+        return IsDetached ? FindOutcome.NotFound : shard.Store.Find(Key, finished, out record, out cold);
+    }
+
+    public void Pin()
+    {
+        _pins++;
+        IsUnused = false;
+    }
+
+    public void Unpin() => _pins--;
 
     public bool IsRunning<T>()
         where T : PendingIo
@@ -147,7 +192,11 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
             OnChunksLoaded();
     }
 
-    public void Start(PendingIo task) => _tasks.Add(task.Start());
+    public void Start(PendingIo task)
+    {
+        IsUnused = false;
+        _tasks.Add(task.Start());
+    }
 
     /// <summary>
     /// Like <see cref="Start"/>, but runs the task at once. The caller must not hold a record view, because the task
@@ -157,13 +206,22 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     {
         _tasks.RemoveAll(static task => task.IsOver);
         _tasks.Add(task);
+        IsUnused = false;
         task.Resume(null);
     }
 
     /// <summary>Appends the record of <see cref="Row"/> to the log again.</summary>
     public bool TryRewrite() =>
-        shard.Store.Find(Key, null, out RecordView record, out _) == FindOutcome.Found
+        FindRow(null, out RecordView record, out _) == FindOutcome.Found
         && IsStored(shard.Store.Rewrite(record.Location), WritePurpose.Checkpoint);
+
+    /// <summary>Returns false if the task has to wait before it stores a chunk or a tree node.</summary>
+    public bool TryRecordName(PendingIo task, out PendingIoWait wait)
+    {
+        bool isDone = shard.Chunks.Table.TryRecord(this, task.CompletedRead, out ColdRead? cold);
+        wait = new PendingIoWait(cold);
+        return isDone;
+    }
 
     /// <summary>Stores a chunk or a tree node. They never change, so all their records have version 1.</summary>
     public bool TryStore(PendingIo task, in RecordKey key, ReadOnlySpan<byte> bytes) =>
@@ -172,7 +230,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     /// <summary>Updates the store's memory accounting for <see cref="Row"/>.</summary>
     public void UpdateMemoryUsage()
     {
-        shard.Store.Find(Key, null, out RecordView record, out _);
+        FindRow(null, out RecordView record, out _);
         shard.Store.LargeRows.UpdateMemoryUsage(record.Location);
     }
 
@@ -239,6 +297,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     /// </summary>
     public void OnReplaced(LargeValue? before, LargeRow? after)
     {
+        IsUnused = false;
         HashSet<ChunkId> used = [.. after?.Manifest?.AllChunks ?? []];
         if (before?.Manifest is { } manifest)
         {
@@ -267,7 +326,8 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
 
     public bool TryPut(PendingIo task, ChunkId id, ReadOnlySpan<byte> bytes, out PendingIoWait wait)
     {
-        wait = PendingIoWait.NextTickOrLogWrite;
+        if (!TryRecordName(task, out wait))
+            return false;
         if (!Chunks.ContainsKey(id))
         {
             RecordKey key = KeyOf(id);
@@ -279,6 +339,13 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
         }
         Retain(id);
         return true;
+    }
+
+    /// <summary>If the row does not use the chunk, the reader has another version, whose chunks are kept.</summary>
+    public void OnRead(ChunkId id)
+    {
+        if (Chunks.TryGetValue(id, out long until) && until != InUse)
+            Readers.OnRead(id);
     }
 
     /// <summary>Deletes a chunk. Returns false if the task must wait and retry.</summary>
@@ -295,9 +362,9 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
         return isGone;
     }
 
-    /// <summary>Returns the key of the record that stores a chunk of the given key's value.</summary>
-    public static RecordKey KeyOf(ChunkId chunk, scoped in RecordKey key) =>
-        new(KeyspaceSettings.ChunksId, key.Partition, (byte[])[.. chunk.ToArray(), key.Keyspace, .. key.Key]);
+    /// <summary>Returns the key of the record that stores a chunk under a storage name.</summary>
+    public static RecordKey KeyOf(ChunkId chunk, scoped in RecordKey name) =>
+        new(KeyspaceSettings.ChunksId, name.Partition, (byte[])[.. chunk.ToArray(), name.Keyspace, .. name.Key]);
 
     /// <summary>
     /// A refused checkpoint is not repeated until the records that it left behind have been collected, and removals
@@ -310,5 +377,5 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
         return outcome == PutOutcome.Done;
     }
 
-    private RecordKey KeyOf(ChunkId chunk) => KeyOf(chunk, Key);
+    private RecordKey KeyOf(ChunkId chunk) => KeyOf(chunk, StorageName);
 }

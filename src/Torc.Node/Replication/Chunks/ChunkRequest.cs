@@ -30,11 +30,10 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
     protected override IEnumerable<PendingIoWait> Run()
     {
         bool isGet = ChunkCommand.BytesOf(request).IsEmpty;
-        if (_store.HoldsTreeNodes)
+        if (_store.HoldsTreeNodes && !isGet)
         {
-            // Delay the garbage collection of the key's tree nodes: briefly for a reader, and longer for a new node
-            // whose row has yet to arrive.
-            long until = Shard.Deadline(isGet ? ChunkSweep.ReleasedGraceMs(Shard) : ChunkSweep.UnusedGraceMs(Shard));
+            // Delay the garbage collection of the key's tree nodes, because the row of a new node has yet to arrive.
+            long until = Shard.Deadline(ChunkSweep.UnusedGraceMs(Shard));
             owner.Trees.InUseUntilMicros = Math.Max(owner.Trees.InUseUntilMicros, until);
         }
         return ChunkCommand.Has(request, ChunkFlags.Roots) ? Stage() : isGet ? Get() : Put();
@@ -42,10 +41,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
 
     private IEnumerable<PendingIoWait> Get()
     {
-        // If the current row does not use this chunk, the requester is reading another version of the value. Delay the
-        // deletion of that version's chunks, so that it can read the rest.
-        if (owner.Chunks.TryGetValue(_chunk, out long until) && until != ChunkOwner.InUse)
-            owner.Readers.OnRead(_chunk);
+        _store.OnRead(_chunk);
         bool isAnswered;
         while (!TryAnswerLocally(out isAnswered, out PendingIoWait read))
             yield return read;
@@ -54,6 +50,8 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
         if (ChunkCommand.Has(request, ChunkFlags.Lost) && !owner.IsRunning<LostNodeCheck>())
             owner.Start(new LostNodeCheck(owner, _chunk));
         var search = new ChunkSearch(this, _store, [_chunk]);
+        foreach (PendingIoWait wait in search.ReadRelated(storesLocally: false))
+            yield return wait;
         foreach (PendingIoWait wait in ChunkCommand.Has(request, ChunkFlags.AllReplicas)
             ? search.AskOthers(storesLocally: false) : [])
             yield return wait;

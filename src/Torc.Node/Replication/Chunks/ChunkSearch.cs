@@ -19,7 +19,31 @@ internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] i
     public bool HasFailedToStore { get; private set; }
 
     /// <param name="storesLocally">Whether to store fetched chunks locally, as long as there is room.</param>
-    public IEnumerable<PendingIoWait> Run(bool storesLocally) => ReadLocally().Concat(AskOthers(storesLocally));
+    public IEnumerable<PendingIoWait> Run(bool storesLocally) =>
+        ReadLocally().Concat(ReadRelated(storesLocally)).Concat(AskOthers(storesLocally));
+
+    /// <summary>Looks among the records that a recent rename has taken from the key, or is about to give it.</summary>
+    public IEnumerable<PendingIoWait> ReadRelated(bool storesLocally)
+    {
+        OwnerTable table = task.Shard.Chunks.Table;
+        foreach (ChunkOwner owner in Found.Contains(null) ? table.RelatedTo(store.Owner.Key) : [])
+        {
+            IChunkStore related = store.HoldsTreeNodes ? owner.Trees : owner;
+            for (int index = 0; index < ids.Length && related != store && table.Contains(owner); index++)
+            {
+                if (Found[index] is not null)
+                    continue;
+                while (!TryRead(related, index, out PendingIoWait wait))
+                    yield return wait;
+                if (Found[index] is null)
+                    continue;
+                related.OnRead(ids[index]);
+                table.Relate(store.Owner.Key, owner);
+                foreach (PendingIoWait wait in storesLocally ? Store(index) : [])
+                    yield return wait;
+            }
+        }
+    }
 
     /// <summary>Asks the other replicas for the chunks that have not been found yet.</summary>
     public IEnumerable<PendingIoWait> AskOthers(bool storesLocally)
@@ -36,14 +60,20 @@ internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] i
                 Found[index] = bytes;
                 FetchedBytes += bytes.Length;
                 task.Shard.Paging.FetchedNodes += store.HoldsTreeNodes ? 1 : 0;
-                while (storesLocally && !HasFailedToStore && !store.TryPut(task, ids[index], bytes, out PendingIoWait wait))
-                {
-                    HasFailedToStore = task.Shard.Chunks.SpaceError is not null;
+                foreach (PendingIoWait wait in storesLocally ? Store(index) : [])
                     yield return wait;
-                }
             }
             if (!Found.Contains(null))
                 yield break;
+        }
+    }
+
+    private IEnumerable<PendingIoWait> Store(int index)
+    {
+        while (!HasFailedToStore && !store.TryPut(task, ids[index], Found[index], out PendingIoWait wait))
+        {
+            HasFailedToStore = task.Shard.Chunks.SpaceError is not null;
+            yield return wait;
         }
     }
 
@@ -54,15 +84,15 @@ internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] i
     {
         for (int index = 0; index < ids.Length; index++)
         {
-            while (!TryRead(index, out PendingIoWait wait))
+            while (!TryRead(store, index, out PendingIoWait wait))
                 yield return wait;
         }
     }
 
-    private bool TryRead(int index, out PendingIoWait wait)
+    private bool TryRead(IChunkStore from, int index, out PendingIoWait wait)
     {
         // The result is unknown until any disk read has finished. Empty bytes then mean that the chunk is missing.
-        bool isKnown = store.TryView(task, ids[index], out ReadOnlySpan<byte> bytes, out wait);
+        bool isKnown = from.TryView(task, ids[index], out ReadOnlySpan<byte> bytes, out wait);
         Found[index] = bytes.IsEmpty ? null : bytes.ToArray();
         return isKnown;
     }

@@ -37,9 +37,11 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
     /// </summary>
     public static int UnusedGraceMs(ShardCore shard) => 30 * shard.Options.OperationTimeoutMs;
 
-    public void Visit(in RecordView record) =>
-        Shard.Chunks.OwnerOf(new RecordKey(record.Key[ChunkId.Bytes], _partition, record.Key[ChunkOwner.KeyOffset..]))
-            .Chunks.TryAdd(ChunkId.Read(record.Key), ChunkOwner.InUse);
+    public void Visit(in RecordView record)
+    {
+        var name = new RecordKey(record.Key[ChunkId.Bytes], _partition, record.Key[ChunkOwner.KeyOffset..]);
+        Shard.Chunks.Table.OfStorageName(name).Chunks.TryAdd(ChunkId.Read(record.Key), ChunkOwner.InUse);
+    }
 
     protected override IEnumerable<PendingIoWait> Run() => discovers
         ? Discover()
@@ -71,8 +73,8 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
             if (++deleted % DeletesPerYield == 0)
                 yield return PendingIoWait.Yield;
         }
-        if (owner.IsIdle)
-            Shard.Chunks.Forget(owner);
+        while (owner.MayBeForgotten && !Shard.Chunks.Table.TryForget(owner, CompletedRead, out ColdRead? cold))
+            yield return new PendingIoWait(cold);
         yield return PendingIoWait.Yield;
     }
 
@@ -92,8 +94,8 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
     /// </summary>
     private bool TryMark(ChunkOwner owner, out ColdRead? cold)
     {
-        FindOutcome found = Shard.Store.Find(owner.Key, CompletedRead, out RecordView record, out cold);
-        if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsRunning<ChunkFetch>())
+        FindOutcome found = owner.FindRow(CompletedRead, out RecordView record, out cold);
+        if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsRunning<ChunkFetch>() || owner.IsPinned)
             return false;
         LocalRows.TryDecode(record, out RowView view);
         var row = view.Large as LargeRow;
@@ -122,6 +124,7 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
         bool isFlushed = !view.IsAbsent && view.MaxVersion <= Shard.FlushWatermarkOf(owner.Key.Keyspace, owner.Key.Partition);
         if (row is null)
             owner.ClearDamage();
+        owner.IsUnused = owner.IsIdle && !view.IsChunked;
         (owner.SeenVersion, owner.MarkedMicros) = (view.MaxVersion, Shard.Now.MonotonicMicros);
         owner.NextSweepMicros = hasAllChunks && isUnchanged && !isFlushed && used.Count == owner.Chunks.Count
             && !owner.NeedsIdleCheckpoint && !owner.IsCheckpointing
@@ -141,6 +144,8 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
     /// </summary>
     private bool WaitsForTransaction(ChunkOwner owner, bool isIntact)
     {
+        if (owner.IsDetached)
+            return false;
         ulong dbKeyHash = Promises.DbKeyHashOf(owner.Key);
         object? holder = Shard.Locks.HolderOf(dbKeyHash), earlier = owner.SeenLockHolder;
         owner.SeenLockHolder = holder;

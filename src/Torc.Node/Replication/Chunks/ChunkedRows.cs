@@ -20,6 +20,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Transactions.Holds;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Chunks;
@@ -48,12 +49,19 @@ internal sealed class ChunkedRows(ShardForChunks shard)
 
     private const int KeyBytesMax = ushort.MaxValue - ChunkOwner.KeyOffset;
 
-    private readonly Dictionary<ulong, List<ChunkOwner>> _owners = []; // by the hash of the key
     private PendingIo? _sweep, _lastCheckpoint;
     private long _sweepMicros;
 
     // Each owner tracks one key's stored chunks and running tasks.
-    public IEnumerable<ChunkOwner> Owners => _owners.Values.SelectMany(static owners => owners);
+    public IEnumerable<ChunkOwner> Owners => Table.All;
+
+    public OwnerTable Table { get; } = new(shard);
+
+    /// <summary>
+    /// Set while the new row of either key of a <see cref="ValueHandover"/> is stored. The owner already has the chunks
+    /// of the moved value, and the row that is replaced no longer has any under its key.
+    /// </summary>
+    public ChunkOwner? MovedOwner { get; set; }
 
     public Chunker Splitter => new(ChunkBytes);
 
@@ -156,7 +164,8 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     /// <summary>Whether the request needs the value of a row that is not loaded.</summary>
     public bool NeedsLoad(Request request, in RowView row) =>
         !row.IsLoaded && request is { Owner: null or FieldSteps, Kind: not CommandKind.Write }
-        && !request.Spec.Has(CommandTraits.MetadataOnly) && !ChunkedGetPlan.AppliesTo(shard, request, row);
+        && !request.Spec.Has(CommandTraits.MetadataOnly) && !ChunkedGetPlan.AppliesTo(shard, request, row)
+        && !HoldCommands.DefersLoad(request, shard.View.Map!);
 
     /// <summary>Whether the key's chunks are being loaded or fetched, so that its requests must wait.</summary>
     public bool IsLoading(in RecordKey key) => Find(key) is { IsDamaged: false } owner
@@ -209,6 +218,11 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     public ApplyOutcome EnsureChunks(in RecordKey key, ChunkManifest manifest, in RowView replaced)
     {
         ChunkOwner owner = OwnerOf(key);
+        if (owner == MovedOwner)
+        {
+            owner.MarkInUse(manifest);
+            return ApplyOutcome.Applied;
+        }
         TreeRoots? current = owner.IsDamaged ? null : replaced.Large?.Manifest?.Trees;
         bool hasTrees = manifest.Trees is null || manifest.Trees == current || owner.Trees.HasComplete(manifest.Trees);
         if (hasTrees && manifest.Trees is not null)
@@ -303,9 +317,10 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     /// <summary>Called when the key's record has been replaced or deleted.</summary>
     public void OnReplaced(in RecordKey key, LargeValue? before, LargeValue? after = null)
     {
+        before = MovedOwner is null ? before : null;
         if (before?.Manifest?.Trees is { } trees)
             OwnerOf(key).Trees.Retire(trees, trees.Length);
-        if (_owners.Count == 0 || Find(key) is not { } owner)
+        if (Find(key) is not { } owner)
             return;
         if (owner.IsDamaged)
             // The damaged row's trees are unknown, so only a scan of the partition can find and delete their nodes.
@@ -337,34 +352,30 @@ internal sealed class ChunkedRows(ShardForChunks shard)
         shard.Paging.OnTick();
         if (_lastCheckpoint is { IsOver: true })
             _lastCheckpoint = null; // it refers to its row
-        if (_sweep is not null && (!_sweep.IsOver || _owners.Count == 0 || shard.Now.MonotonicMicros < _sweepMicros))
+        if (_sweep is not null && (!_sweep.IsOver || shard.Now.MonotonicMicros < _sweepMicros))
             return;
         _sweepMicros = shard.Deadline(ChunkSweep.IntervalMs);
+        Table.PruneRelations();
+        if (_sweep is not null && Table.IsEmpty)
+            return;
         _sweep = new ChunkSweep(shard, discovers: _sweep is null);
         _sweep.Resume(null);
     }
 
-    public ChunkOwner OwnerOf(in RecordKey key)
-    {
-        if (Find(key) is { } owner)
-            return owner;
-        _owners.TryAdd(key.Hash, []);
-        _owners[key.Hash].Add(new ChunkOwner(shard, key.Keyspace, key.Partition, key.Key.ToArray()));
-        return _owners[key.Hash][^1];
-    }
+    public ChunkOwner OwnerOf(in RecordKey key) => Table.Of(key);
 
-    /// <summary>Stops tracking a key that has no chunks and no running tasks.</summary>
-    public void Forget(ChunkOwner owner)
-    {
-        owner.Garbage.Clear();
-        if (_owners[owner.Key.Hash].Remove(owner) && _owners[owner.Key.Hash].Count == 0)
-            _owners.Remove(owner.Key.Hash);
-    }
+    /// <summary>
+    /// Whether a chunked row should become one record again. A value that was renamed within its partition stays
+    /// chunked while its next rename would split it again.
+    /// </summary>
+    public bool IsTooShortForChunks(in RecordKey key, LargeRow row) => row.Length < BytesMin / 2
+        && !(Find(key) is { IsRecorded: true } or { IsPinned: true }
+            && RecordSplit.IsWanted(shard, row.Kind, 2 * (int)row.Length));
 
     private bool IsCheckpointDue(in RecordKey key, LargeRow row) => row.IsPaged
         ? row.Paged is not null && TreeCheckpoint.IsDue(row, FreedBytesMin(row), DirtyBytesMax, shard.Paging.Options)
         : (row.Journal is not null || (row.Length >= BytesMin && MayChunk(key)))
-            && RowCheckpoint.IsDue(row, BytesMin, shard.Store.IsDiskFull);
+            && (IsTooShortForChunks(key, row) || RowCheckpoint.IsDue(row, BytesMin, shard.Store.IsDiskFull));
 
     /// <summary>The garbage of a small paged row stays in proportion to the row, because there may be many.</summary>
     private long FreedBytesMin(LargeRow row) =>
@@ -387,17 +398,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     private bool HasRoomFor(PagedValue? paged) =>
         !shard.Store.IsDiskFull || paged?.DirtyBytes * 3 / 2 <= shard.Store.CheckpointRoomBytes;
 
-    private ChunkOwner? Find(in RecordKey key)
-    {
-        if (_owners.Count == 0 || !_owners.TryGetValue(key.Hash, out List<ChunkOwner>? owners))
-            return null;
-        foreach (ChunkOwner owner in owners)
-        {
-            if (owner.Key is var other && other.Keyspace == key.Keyspace && other.Key.SequenceEqual(key.Key))
-                return owner;
-        }
-        return null;
-    }
+    private ChunkOwner? Find(in RecordKey key) => Table.Find(key);
 
     /// <summary>
     /// Whether the key's row may be chunked. A change feed's outbox (its undelivered entries for a key) stays one

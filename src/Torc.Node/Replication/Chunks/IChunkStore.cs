@@ -19,5 +19,8 @@ internal interface IChunkStore
     /// </summary>
     bool TryView(PendingIo task, ChunkId id, out ReadOnlySpan<byte> bytes, out PendingIoWait wait);
 
+    /// <summary>Delays garbage collection for a client or a peer that is reading a value piece by piece.</summary>
+    void OnRead(ChunkId id);
+
     bool TryPut(PendingIo task, ChunkId id, ReadOnlySpan<byte> bytes, out PendingIoWait wait);
 }

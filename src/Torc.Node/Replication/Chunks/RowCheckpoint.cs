@@ -37,7 +37,6 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
     /// <param name="isDiskFull">Whether space is more important than the cost of the checkpoint.</param>
     public static bool IsDue(LargeRow row, int bytesMin, bool isDiskFull) =>
         row.Manifest is not { } manifest
-        || row.Length < bytesMin / 2
         || FreedBytes(row, manifest) > row.Length / (isDiskFull ? EagerDivisor : BusyDivisor)
         || manifest.JournalBytes > (JournalRatioMax * manifest.CheckpointBytes) + bytesMin;
 
@@ -52,7 +51,7 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
         // Stop if the row was replaced or unloaded, or is now small enough to be stored as one record without a
         // manifest.
         if (owner.Row != row || !row.IsLoaded
-            || (row.Length < Shard.Chunks.BytesMin / 2 && !SplitsShortRow
+            || (!SplitsShortRow && Shard.Chunks.IsTooShortForChunks(owner.Key, row)
                 && row.TrySwitchManifest(null, owner.TryRewrite)))
         {
             owner.NextSweepMicros = 0; // look for unreferenced chunks soon
@@ -79,6 +78,7 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
             && !row.TrySwitchManifest(row.Journal.WithCheckpoint(header, [.. Chunks], journalBytes), owner.TryRewrite))
             yield return PendingIoWait.NextTickOrLogWrite;
         owner.MarkInUse(row.Journal);
+        Shard.Paging.Memory.WakeWaiters(); // a move may be waiting for the chunks
         if (row.Kind == RowKind.String && before is not null)
             owner.Readers.OnStringReplaced(before); // a reader may still have that manifest
     }

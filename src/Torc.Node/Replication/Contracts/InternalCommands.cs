@@ -151,13 +151,14 @@ public static class InternalCommands
         new()
         {
             Name = Remove, Arity = 4, Kind = CommandKind.ReadModifyWrite, Flags = CommandFlags.Internal | CommandFlags.Write,
+            Traits = CommandTraits.MetadataOnly,
             Keys = KeyPositions.One, Summary = "Deletes a key that has not changed.", OnWrite = OnRemove,
         },
         new()
         {
             Name = Put, Arity = -5, Kind = CommandKind.ReadModifyWrite,
             Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
-            Event = "new",
+            Event = "new", Traits = CommandTraits.MetadataOnly,
             Keys = KeyPositions.One, Summary = "Replaces a key's value with a collection.", OnWrite = OnPut,
         },
         new()

@@ -80,7 +80,7 @@ internal sealed class NodeMarks : IDisposable
         FindOutcome found;
         while ((found = ReadRoots(task, out ColdRead? cold)) == FindOutcome.Cold)
             yield return new PendingIoWait(cold);
-        if (found == FindOutcome.Damaged || isBlocked() || _owner.Trees.IsInUse)
+        if (found == FindOutcome.Damaged || isBlocked() || _owner.Trees.IsInUse || _owner.IsPinned)
             yield break;
         List<OwnedTrees.Lease> leases = _owner.Trees.Leases;
         ExpiredLeases.AddRange(leases.Where(lease => expiresLeases && lease.UntilMicros < _createdMicros));
@@ -114,7 +114,7 @@ internal sealed class NodeMarks : IDisposable
 
     private FindOutcome ReadRoots(PendingIo task, out ColdRead? cold)
     {
-        FindOutcome found = Shard.Store.Find(_owner.Key, task.CompletedRead, out RecordView record, out cold);
+        FindOutcome found = _owner.FindRow(task.CompletedRead, out RecordView record, out cold);
         if (found != FindOutcome.Found)
             return found;
         if (!LocalRows.TryDecode(record, out RowView row))

@@ -124,8 +124,8 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
         private IEnumerable<PendingIoWait> Check(byte[] name)
         {
             ChunkId node = ChunkId.Read(name);
-            ChunkOwner owner =
-                Shard.Chunks.OwnerOf(new RecordKey(name[ChunkId.Bytes], partition, name.AsSpan(ChunkOwner.KeyOffset)));
+            ChunkOwner owner = Shard.Chunks.Table.OfStorageName(
+                new RecordKey(name[ChunkId.Bytes], partition, name.AsSpan(ChunkOwner.KeyOffset)));
             // Marks become unusable when concurrent work has reserved (claimed) too many nodes, so compute them again.
             if (!_keys.TryGetValue(owner, out (NodeMarks Marks, int Seen) known) || known.Marks.HasTooManyClaims)
             {
@@ -149,6 +149,8 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
         /// </summary>
         private IEnumerable<PendingIoWait> FetchMissing(ChunkOwner owner)
         {
+            if (owner.IsDetached)
+                yield break;
             while (Shard.Rows.Read(owner.Key, CompletedRead, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
                 yield return new PendingIoWait(cold);
             if (owner.Row is not LargeRow { Manifest.Trees: { } roots } row || owner.IsDamaged)

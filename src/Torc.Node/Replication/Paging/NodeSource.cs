@@ -10,10 +10,10 @@ namespace Torc.Node.Replication.Paging;
 /// Reads the tree nodes of one paged collection from the shard's store. A node that the operating system has cached
 /// costs one system call, so it is read in the middle of a command instead of suspending the command.
 /// </summary>
-internal sealed class NodeSource(ShardForChunks shard, scoped in RecordKey key) : INodeSource
+internal sealed class NodeSource(ShardForChunks shard, scoped in RecordKey storageName) : INodeSource
 {
-    private readonly byte[] _name = [.. new byte[ChunkId.Bytes], key.Keyspace, .. key.Key];
-    private readonly ushort _partition = key.Partition;
+    private readonly byte[] _name = [.. new byte[ChunkId.Bytes], storageName.Keyspace, .. storageName.Key];
+    private readonly ushort _partition = storageName.Partition;
 
     /// <summary>The key of a node's record, which is valid until the next call.</summary>
     public RecordKey KeyOf(ChunkId node)
@@ -27,8 +27,8 @@ internal sealed class NodeSource(ShardForChunks shard, scoped in RecordKey key) 
         FindOutcome outcome = shard.Store.ReadNow(KeyOf(id), id.Length, mayBlock, out bytes);
         if (outcome != FindOutcome.NotFound)
             return outcome == FindOutcome.Found ? PageFault.None : PageFault.Cold; // Cold: a disk read is needed
-        var key = new RecordKey(_name[ChunkId.Bytes], _partition, _name.AsSpan(ChunkOwner.KeyOffset));
-        OwnedTrees trees = shard.Chunks.OwnerOf(key).Trees;
+        var name = new RecordKey(_name[ChunkId.Bytes], _partition, _name.AsSpan(ChunkOwner.KeyOffset));
+        OwnedTrees trees = shard.Chunks.Table.OfStorageName(name).Trees;
         if (trees.IsLost(id)) // a recent search has found it on no replica
             return PageFault.Damaged;
         // Schedule a fetch from the other replicas for later. The running command holds a span into the store's memory,

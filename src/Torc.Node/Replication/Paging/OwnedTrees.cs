@@ -19,7 +19,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     private const int GarbageDivisor = 8;
 
     private readonly GarbageShare _garbage = new(owner.Shard);
-    private readonly NodeSource _source = new(owner.Shard, owner.Key);
+    private readonly NodeSource _source = new(owner.Shard, owner.StorageName);
     private readonly Dictionary<ChunkId, TreeNodeLoad> _loads = [];
     private readonly Dictionary<ChunkId, long> _lostUntilMicros = [];
     private TreeRoots? _staged;
@@ -146,10 +146,13 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
         return found != FindOutcome.Cold;
     }
 
+    public void OnRead(ChunkId id) =>
+        InUseUntilMicros = Math.Max(InUseUntilMicros, Shard.Deadline(ChunkSweep.ReleasedGraceMs(Shard)));
+
     public bool TryPut(PendingIo task, ChunkId node, ReadOnlySpan<byte> bytes, out PendingIoWait wait)
     {
         Claim(node);
-        return TryView(task, node, out ReadOnlySpan<byte> stored, out wait)
+        return owner.TryRecordName(task, out wait) && TryView(task, node, out ReadOnlySpan<byte> stored, out wait)
             && (!stored.IsEmpty || owner.TryStore(task, _source.KeyOf(node), bytes));
     }
 

@@ -116,7 +116,8 @@ internal sealed class PagedRows
         return conversion;
     }
 
-    public void Open(in RecordKey key, LargeRow row) => row.Open(Cache, new NodeSource(_shard, key));
+    public void Open(in RecordKey key, LargeRow row) =>
+        row.Open(Cache, new NodeSource(_shard, _shard.Chunks.Table.StorageNameOf(key)));
 
     /// <summary>
     /// Starts to read the nodes that a command has missed. Returns the disk read to wait for, or null if the command

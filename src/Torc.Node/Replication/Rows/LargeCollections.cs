@@ -28,20 +28,21 @@ internal sealed class LargeCollection(LargeRow row) : ILargeRow
     private ShardCore? _shard;
     private long _retainedUntilMicros, _pinnedUntilMicros;
 
-    public LargeRow Row => row;
+    /// <summary>It may be replaced with another object for the same stored row, when a value is renamed.</summary>
+    public LargeRow Row { get; set; } = row;
 
-    public int Length => row.Manifest is { } manifest ? manifest.EncodedBytes + row.Summary.Length : (int)row.Length;
+    public int Length => Row.Manifest is { } manifest ? manifest.EncodedBytes + Row.Summary.Length : (int)Row.Length;
 
-    public bool IsManifest => row.Manifest is not null;
+    public bool IsManifest => Row.Manifest is not null;
 
     public bool MustStayLoaded => IsPinned || _shard?.Now.MonotonicMicros < _retainedUntilMicros;
 
     public bool IsPinned => _shard?.Now.MonotonicMicros < _pinnedUntilMicros;
 
-    public long MemoryBytes => row.MemoryBytes;
+    public long MemoryBytes => Row.MemoryBytes;
 
     /// <summary>The encoded row up to its first element, which is its metadata.</summary>
-    public ReadOnlySpan<byte> Summary => row.Summary;
+    public ReadOnlySpan<byte> Summary => Row.Summary;
 
     public void NoteAccess(ShardCore shard) => (_shard, _retainedUntilMicros) = (shard, shard.Deadline(RetainedMs));
 
@@ -50,17 +51,17 @@ internal sealed class LargeCollection(LargeRow row) : ILargeRow
     public void CopyTo(Span<byte> to)
     {
         if (IsManifest)
-            row.Encoded.CopyTo(to);
+            Row.Encoded.CopyTo(to);
         else
-            row.CopyTo(to);
+            Row.CopyTo(to);
     }
 
-    public void TrimBuffers() => row.ReleaseFlattened(); // frees the cached contiguous copy of the row
+    public void TrimBuffers() => Row.ReleaseFlattened(); // frees the cached contiguous copy of the row
 
     public bool CanApply(Unsigned128 version, ReadOnlySpan<byte> difference) =>
-        row.CanApply(Version.FromNumber(version), difference);
+        Row.CanApply(Version.FromNumber(version), difference);
 
-    public void Apply(ReadOnlySpan<byte> difference) => row.Apply(difference);
+    public void Apply(ReadOnlySpan<byte> difference) => Row.Apply(difference);
 }
 
 /// <summary>

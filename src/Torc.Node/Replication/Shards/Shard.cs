@@ -207,6 +207,7 @@ public sealed class Shard
     private void Recover(IDisk disk)
     {
         ShardRecovery.Run(Store, disk, this, _syncState, ClusterPartitionCount);
+        Chunks.Table.Load(disk);
         Hints.Load(disk, ClusterPartitionCount);
         Conflicts.Log.Load(disk);
         LegacyBatches.Load(disk);

@@ -7,7 +7,7 @@ namespace Torc.Tests.Commands.Growth;
 internal static partial class GrowthCases
 {
     public const string Path = "bench/comparison/growth/cases.txt";
-    private const string LinearPrefix = "O(N) ";
+    private const string LinearPrefix = "O(N) ", ExceptionPrefix = "EXCEPTION ";
     private const int BatchElements = 25;
 
     private static readonly string[] Lines =
@@ -20,10 +20,15 @@ internal static partial class GrowthCases
 
     public static IEnumerable<string> CasesOf(string value) => Section(value).Where(static line => !Prepares(line));
 
-    public static bool IsLinear(string line) => line.StartsWith(LinearPrefix, StringComparison.Ordinal);
+    /// <summary>The cases that take linear time only in Torc, for a reason that is inherent in a cluster.</summary>
+    public static IEnumerable<string> Exceptions => WithPrefix(Lines, ExceptionPrefix);
+
+    public static bool IsLinear(string line) =>
+        line.StartsWith(LinearPrefix, StringComparison.Ordinal)
+        || line.StartsWith(ExceptionPrefix, StringComparison.Ordinal);
 
     public static IEnumerable<(string[] Words, bool IsMeasured)> StepsOf(string line) =>
-        line[(IsLinear(line) ? LinearPrefix.Length : 0)..].Split(" ; ")
+        line[(IsLinear(line) ? line.IndexOf(' ', StringComparison.Ordinal) + 1 : 0)..].Split(" ; ")
             .Select(static step => (WordsOf(step.TrimStart('~')), step[0] != '~'));
 
     /// <summary>Returns the commands that build a value.</summary>

@@ -61,6 +61,9 @@ public sealed partial class GrowthTests
             .ShouldBeEmpty($"add a case to {GrowthCases.Path}");
     }
 
+    [Fact]
+    public void There_are_at_most_five_exceptions() => GrowthCases.Exceptions.Count().ShouldBeInRange(1, 5);
+
     [Theory]
     [MemberData(nameof(Values))]
     public void A_command_costs_what_Redis_documents_when_its_value_is_ten_times_as_large(Form form, string value)

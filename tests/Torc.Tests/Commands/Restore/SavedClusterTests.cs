@@ -194,7 +194,7 @@ public sealed class SavedClusterTests
         return new BatchEntry(0, [(byte)key], stamp, row.Written.ToArray());
     }
 
-    private static IEnumerable<long> EndsOfRecords(LogBackup log) =>
+    internal static IEnumerable<long> EndsOfRecords(LogBackup log) =>
         RecordsOf(log).Select(record => (Convert.ToInt64(record.File[8..24], 16) * log.Shard.SegmentBytes) + record.Offset + record.Bytes);
 
     /// <summary>

@@ -30,6 +30,9 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
 
     public bool IsPatch => !Base.IsNone;
 
+    /// <summary>Set if the row is a manifest whose chunks another key of the batch has.</summary>
+    public MoveOrigin? Origin { get; init; }
+
     public static BatchEntry Of(byte keyspace, ReadOnlySpan<byte> key, Version stamp, in TransactionValue value)
     {
         using var row = new ByteWriter(value.Value.Length + 64);
@@ -124,6 +127,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         return result.Large switch
         {
             LargeEdit edit => shard.Chunks.Admit(KeyIn(partition), edit),
+            LargeRow when Origin is not null => ApplyOutcome.Applied, // PreparedMoves checks for the chunks
             LargeRow manifest => shard.Chunks.EnsureChunks(KeyIn(partition), manifest.Manifest!, row),
             _ => SpaceNeed.ExtraBytes(Key.Length, result.Length, 0) <= shard.RecordBytesMax
                 ? ApplyOutcome.Applied : ApplyOutcome.TooLarge,

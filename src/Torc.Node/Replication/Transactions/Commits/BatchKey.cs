@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
+using Torc.Core.Rows.Chunks;
 using Torc.Node.Cluster.Messages;
 using Torc.Storage;
 
@@ -11,8 +12,8 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// meaning that no other write has changed the key since the transaction read it.
 /// <code>
 /// partition u16 | epoch u64 | valid below 16 | digest u64 | flags u8 | keyspace u8 | version 16 | patch base 16
-///     | key blob | row blob
-/// flags: 1 promised, 2 access (from cluster level 8 on)
+///     | key blob | row blob | origin, only with its flag
+/// flags: 1 promised, 2 access (from cluster level 8 on), 4 origin (from cluster level 10 on)
 /// </code>
 /// </summary>
 /// <param name="Partition">The key's partition.</param>
@@ -24,7 +25,7 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
 {
     public const int HeaderBytes = FixedBytes + (2 * sizeof(uint));
 
-    private const int FixedBytes = 68, PromisedFlag = 1, AccessFlag = 2;
+    private const int FixedBytes = 68, PromisedFlag = 1, AccessFlag = 2, OriginFlag = 4;
 
     public bool IsWrite => Entry.Row.Length > 0;
 
@@ -50,7 +51,7 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
 
     public RecordKey RecordKey => Entry.KeyIn(Partition);
 
-    public int Bytes => HeaderBytes + Entry.Key.Length + Entry.Row.Length;
+    public int Bytes => HeaderBytes + Entry.Key.Length + Entry.Row.Length + (Entry.Origin?.Bytes ?? 0);
 
     public static bool TryRead(ref ByteReader from, out BatchKey key)
     {
@@ -62,14 +63,18 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
         byte keyspace = from.ReadByte();
         Version stamp = from.ReadVersion();
         Version patched = from.ReadVersion();
-        var entry = new BatchEntry(keyspace, from.ReadBlob().ToArray(), stamp, from.ReadBlob().ToArray(), patched);
+        var entry = new BatchEntry(keyspace, from.ReadBlob().ToArray(), stamp, from.ReadBlob().ToArray(), patched)
+        {
+            Origin = (flags & OriginFlag) != 0 ? MoveOrigin.Read(ref from) : null,
+        };
         key = new BatchKey(partition, epoch, below, digest, entry)
         {
             IsPromised = (flags & PromisedFlag) != 0,
             CountsAsAccess = (flags & AccessFlag) != 0,
         };
         return !from.Failed && stamp.IsValid && (keyspace < KeyspaceSettings.DataKeyspacesMax || key.IsRequestRecord)
-            && (key.IsWrite ? RowView.TryDecode(stamp, entry.Row, out _) : patched.IsNone);
+            && (key.IsWrite ? RowView.TryDecode(stamp, entry.Row, out _) : patched.IsNone)
+            && (entry.Origin is null || ChunkManifest.IsManifest(entry.Row));
     }
 
     public void Write(ByteWriter to)
@@ -80,12 +85,14 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
         BinaryPrimitives.WriteUInt64LittleEndian(head[2..], Epoch);
         VersionCodec.Write(head[10..], ValidBelow);
         BinaryPrimitives.WriteUInt64LittleEndian(head[26..], Digest);
-        head[34] = (byte)((IsPromised ? PromisedFlag : 0) | (CountsAsAccess ? AccessFlag : 0));
+        head[34] = (byte)((IsPromised ? PromisedFlag : 0) | (CountsAsAccess ? AccessFlag : 0)
+            | (entry.Origin is null ? 0 : OriginFlag));
         head[35] = entry.Keyspace;
         VersionCodec.Write(head[36..], entry.Stamp);
         VersionCodec.Write(head[52..], entry.Base);
         to.Advance(FixedBytes);
         to.WriteBlob(entry.Key);
         to.WriteBlob(entry.Row);
+        entry.Origin?.Write(to);
     }
 }

@@ -47,6 +47,9 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
 
     public BatchId Batch => prepare.Batch;
 
+    /// <summary>Null unless some key gets the chunks of another key.</summary>
+    public PreparedMoves? Moves { get; } = PreparedMoves.Of(shard, prepare.Keys);
+
     /// <summary>When the request arrived, and later when the replica voted.</summary>
     public long SinceMicros { get; private set; } = shard.Now.MonotonicMicros;
 
@@ -70,6 +73,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
             shard.Clock.Observe(key.Entry.Stamp);
             shard.Locks.Add(key, this);
         }
+        Moves?.Restore();
     }
 
     /// <summary>Resumes the waiter when the locks are released.</summary>
@@ -134,7 +138,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
 
     private void Advance()
     {
-        if (_phase == Phase.Validating && TryValidate())
+        if (_phase == Phase.Validating && TryValidate() && TryPrepareMoves())
             _phase = Phase.Logging;
         if (_phase == Phase.Logging && TryLog())
             Vote();
@@ -199,6 +203,18 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
         return KeyValidation.VoteOf(outcome);
     }
 
+    private bool TryPrepareMoves()
+    {
+        if (Moves is null)
+            return true;
+        if (Moves.Prepare(_votes, _read, out ColdRead? cold) is not { } vote)
+            return Wait(cold);
+        _need += Moves.Need;
+        if (vote != KeyVote.Prepared)
+            Refuse(vote);
+        return true;
+    }
+
     private bool TryLog()
     {
         int locked = 0;
@@ -210,6 +226,8 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
         if (shard.Store.IsThrottling && shard.View.Map!.ReplicasPerPartition == 1 && !IsLate)
             return Wait(null);
         PrepareMessage logged = locked == _votes.Length ? prepare : prepare with { Keys = [.. LockedKeys] };
+        if (Moves is not null)
+            logged = logged with { Keys = Array.ConvertAll(logged.Keys, Moves.ToLog) };
         ApplyOutcome outcome = shard.Commits.Parts.Log.Add(logged, _need, _read, out _slot, out ColdRead? cold);
         KeyVote? vote = KeyValidation.VoteOf(outcome);
         if (vote is null && !IsLate)
@@ -258,6 +276,8 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
     private bool TryApply()
     {
         Check.That(_isCommitted);
+        if (Moves is not null && !Moves.TryHandOver(_read, out ColdRead? cold))
+            return Wait(cold);
         for (; _next < prepare.Keys.Length; _next++)
         {
             shard.Prefetcher.Prefetch(prepare.Keys, _next);
@@ -331,7 +351,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
     private ApplyResult Store(in BatchKey key)
     {
         shard.Rows.WriterClientId = _confirmation?.WriterClientId ?? 0;
-        ApplyResult applied = key.Entry.Apply(shard, key.Partition, _read);
+        ApplyResult applied = Moves?.Apply(key, _read) ?? key.Entry.Apply(shard, key.Partition, _read);
         shard.Rows.WriterClientId = 0;
         if (applied.Outcome is ApplyOutcome.RejectedByPromise or ApplyOutcome.LacksBase)
             shard.OnWriteRefused(key.RecordKey, key.Entry.Stamp);
@@ -344,6 +364,7 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
 
     private void RemoveLocks()
     {
+        Moves?.End();
         for (int index = 0; index < _votes.Length; index++)
         {
             if (IsLocked(index))

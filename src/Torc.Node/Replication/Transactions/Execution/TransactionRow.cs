@@ -53,6 +53,7 @@ internal sealed class TransactionRow : ITurnRow
     private RemoteCommands? _ownRemote; // the commands on the key's stored row, if that is large
     private List<MovedValue>? _moves; // the values that were moved to the key, in order, in this run or an earlier one
     private int _moveCount; // how many of them this run has moved
+    private byte[]? _movedPatch; // set if the run has ended with the origin's manifest and these changes
     private bool _isPatch; // the value in _bytes is a patch
     private Version _rewritten; // the version under which an earlier run of this transaction rewrote the row
 
@@ -132,6 +133,12 @@ internal sealed class TransactionRow : ITurnRow
     /// evaluates <see cref="Remote"/>.
     /// </summary>
     public TransactionRow? Origin => Moved?.Origin;
+
+    /// <summary>Whether the run has ended with the value of <see cref="Origin"/>, possibly with changes.</summary>
+    public bool HasMovedManifest => _movedPatch is not null && IsManifest;
+
+    /// <summary>Whether the commit gives the chunks of <see cref="Origin"/> to this key, instead of a copy.</summary>
+    public bool IsHandedOver { get; set; }
 
     private MovedValue? Moved => _moveCount == 0 ? null : _moves![_moveCount - 1];
 
@@ -227,6 +234,7 @@ internal sealed class TransactionRow : ITurnRow
         (_ownRemote, _draft, _fetched) = (null, null, null);
         _moves = null;
         _moveCount = 0;
+        ForgetMovedManifest();
         Base = null;
         FeedCapture = null;
         NewRequestRecord = null;
@@ -293,9 +301,14 @@ internal sealed class TransactionRow : ITurnRow
     {
         EndDraft();
         if (IsRemote && Moved is { } moved)
+        {
             Replace(moved.Result);
+            _movedPatch = moved.Patch;
+        }
         else if (IsRemote && Remote!.ChangesKey)
+        {
             Replace(Remote.Value);
+        }
     }
 
     /// <summary>
@@ -354,6 +367,7 @@ internal sealed class TransactionRow : ITurnRow
         NewRequestRecord = null;
         _changes = null;
         _moveCount = 0;
+        ForgetMovedManifest();
         _isPatch = Remote is not null;
         Remote?.BeginRun();
         FeedCapture?.EntryCount = 0;
@@ -383,6 +397,7 @@ internal sealed class TransactionRow : ITurnRow
         // SecondSuccessor derives a newer version without reading the clock.
         _version = value.WriteRow(_bytes, Version.Max(_version, FirstVersion).SecondSuccessor);
         (_isChanged, _isPatch) = (true, value.IsPatch);
+        ForgetMovedManifest();
     }
 
     /// <summary>The chunk manifest if the transaction has stored the value in chunks, and otherwise null.</summary>
@@ -454,7 +469,12 @@ internal sealed class TransactionRow : ITurnRow
         scratch.Clear();
         byte[] ids = _isChanged ? read.RequestIds : RequestIdsOfRewrite(chunks, read, wallMs);
         RowWriter.WithRequestIds(scratch, row, NewRequestRecord is null ? ids : AppliedRequests.Append(ids, NewRequestRecord));
-        var entry = new BatchEntry(StorageKeyspace, Key.ToArray(), _commitVersion, scratch.Written.ToArray(), value.Base);
+        var entry = new BatchEntry(StorageKeyspace, Key.ToArray(), _commitVersion, scratch.Written.ToArray(), value.Base)
+        {
+            Origin = IsHandedOver && value.IsManifest && Origin is { } origin
+                ? new MoveOrigin(origin.StorageKeyspace, origin.Key.ToArray(), origin.Version, _movedPatch!)
+                : null,
+        };
         return new BatchKey((ushort)Partition, 0, read.WriteBelow, read.Digest, entry)
         {
             IsPromised = read.IsPromised,
@@ -723,6 +743,12 @@ internal sealed class TransactionRow : ITurnRow
             _draft.View(_version, out row);
         else
             row = _isPatch ? RowView.Absent : Head;
+    }
+
+    private void ForgetMovedManifest()
+    {
+        _movedPatch = null;
+        IsHandedOver = false;
     }
 
     private void SetOriginal(in TransactionValue value)

@@ -154,7 +154,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         {
             reply.Write("$-1\r\n"u8);
         }
-        else if (!row.IsLoaded)
+        else if (!row.IsLoaded && RemoteRunCommand.NeedsContent(shard, request, row))
         {
             shard.Chunks.Load(held.RecordKey);
             shard.Park(new RemoteRunRetry(shard, request, faults), null);
@@ -346,7 +346,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         _stamp = stamp;
         _sinceMicros = Shard.Now.MonotonicMicros;
         _renewsAllMicros = Shard.Deadline(RenewAllMs);
-        _isLarge = row is { Large: not null, IsLoaded: true } && !FeedHold.NeedsFullRow(holdRequest);
+        _isLarge = row.Large is not null && !FeedHold.NeedsFullRow(holdRequest);
         _state = State.Locked;
         Shard.WriteCounts.CountHold();
         Register();

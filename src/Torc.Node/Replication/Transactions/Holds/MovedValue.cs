@@ -46,6 +46,12 @@ internal sealed class MovedValue(TransactionRow origin, RemoteCommands hold, Rem
         }
     }
 
+    /// <summary>
+    /// The changes that lead from the origin's row to the <see cref="Result"/>, or null if the commands have replaced
+    /// the value.
+    /// </summary>
+    public byte[]? Patch => !commands.ChangesKey ? [] : commands.Value.IsPatch ? commands.Value.Value.ToArray() : null;
+
     private RowView Row => RowView.FromValidated(Placeholder, _manifest);
 
     /// <summary>Whether the known replies still apply, because the origin has been held ever since.</summary>

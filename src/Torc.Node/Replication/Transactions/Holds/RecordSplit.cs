@@ -34,14 +34,13 @@ internal struct RecordSplit
     /// Returns whether the hold has to wait and read the row again before it is granted. SET or RESTORE can write a
     /// record of many megabytes, which the hold's reply would otherwise contain.
     /// </summary>
-    public bool DelaysHold(ShardForHolds shard, in RecordKey key, in RowView row, in RecordView record)
-    {
-        if (row.Length < shard.Chunks.BytesMin || !Applies(shard, key, row))
-            return false;
-        if (!_hasBegun && row.Large is null && !shard.Store.TryConvertToLarge(key, record, isForPaging: true))
-            return false;
-        return MustWait(shard, key);
-    }
+    public bool DelaysHold(ShardForHolds shard, in RecordKey key, in RowView row, in RecordView record) =>
+        row.Length >= shard.Chunks.BytesMin && Applies(shard, key, row) && DelaysHandover(shard, key, row, record);
+
+    /// <summary>Returns whether a replica has to wait before it can hand over a row that is not chunked.</summary>
+    public bool DelaysHandover(ShardCore shard, in RecordKey key, in RowView row, in RecordView record) =>
+        (_hasBegun || row.Large is not null || shard.Store.TryConvertToLarge(key, record, isForPaging: true))
+        && MustWait(shard, key);
 
     /// <summary>
     /// Returns whether a <see cref="RemoteRunCommand"/> has to wait. A shorter row is split only now that it is known
@@ -54,13 +53,13 @@ internal struct RecordSplit
     private static bool Applies(ShardForHolds shard, in RecordKey key, in RowView row) =>
         !row.IsChunked && IsWanted(shard, row.Kind, row.Length) && shard.Chunks.MayChunk(key);
 
-    private bool MustWait(ShardForHolds shard, in RecordKey key)
+    private bool MustWait(ShardCore shard, in RecordKey key)
     {
-        ChunkOwner owner = shard.Chunks.OwnerOf(key);
+        ChunkOwner owner = shard.Rows.Chunks.OwnerOf(key);
         if (_hasBegun)
             return owner.IsCheckpointing;
         _hasBegun = true;
-        if (!owner.IsCheckpointing && shard.Chunks.SpaceError is null && owner.Row is { } row)
+        if (!owner.IsCheckpointing && shard.Rows.Chunks.SpaceError is null && owner.Row is { } row)
             owner.Start(new RowCheckpoint(owner, row) { SplitsShortRow = true });
         return true;
     }

@@ -94,18 +94,31 @@ internal static class RemoteRunCommand
     }
 
     /// <summary>Whether one of the request's commands reads the row in order to move it.</summary>
-    public static bool AsksForManifest(ShardForHolds shard, Request request)
+    public static bool AsksForManifest(ShardForHolds shard, Request request) => HasCommand(
+        shard, request, static command => command is not null && InternalCommands.WholeBytesMaxOf(command) is not null);
+
+    /// <summary>Whether the request needs more of a chunked row than its header and its manifest.</summary>
+    public static bool NeedsContent(ShardForHolds shard, Request request, in RowView row)
     {
-        bool asks = false;
+        int valueBytes = row.ValueLength;
+        return row.Large is LargeRow { IsPaged: true } || request.Arguments.Count == FirstCommandIndex
+            || HasCommand(shard, request, command => command is null
+                || !(command.Spec.Has(CommandTraits.MetadataOnly) || InternalCommands.OverwritesKey(command)
+                    || valueBytes > InternalCommands.WholeBytesMaxOf(command)));
+    }
+
+    /// <summary>The predicate gets null for an argument that is not a known command.</summary>
+    private static bool HasCommand(ShardForHolds shard, Request request, Predicate<Request?> matches)
+    {
+        bool isFound = false;
         Request command = FreeList<Request>.Rent();
-        for (int at = FirstCommandIndex; at < request.Arguments.Count && !asks; at++)
+        for (int at = FirstCommandIndex; at < request.Arguments.Count && !isFound; at++)
         {
-            asks = TryReadCommand(shard, request.Arguments[at], command)
-                && InternalCommands.WholeBytesMaxOf(command) is not null;
+            isFound = matches(TryReadCommand(shard, request.Arguments[at], command) ? command : null);
             command.Reset();
         }
         FreeList<Request>.Return(command);
-        return asks;
+        return isFound;
     }
 
     /// <summary>The command's key differs from the held one if it is that of a <see cref="MovedValue"/>.</summary>

@@ -36,10 +36,16 @@ public sealed class MovedValueTests
     [InlineData(1, "paged", "zset", 7)]
     [InlineData(3, "paged", "stream", 8)]
     [InlineData(1, "paged", "list", 9)]
-    public void Random_transactions_match_a_cluster_without_large_rows(int nodes, string form, string type, int seed)
+    [InlineData(3, "record", "hash", 10, 1)]
+    [InlineData(3, "chunked", "string", 11, 1)]
+    [InlineData(1, "paged", "stream", 12, 1)]
+    [InlineData(3, "paged", "zset", 13, 1)]
+    public void Random_transactions_match_a_cluster_without_large_rows(
+        int nodes, string form, string type, int seed, int partitions = 4)
     {
         var random = new SeededRandom((ulong)seed);
-        LoopCluster cluster = Open(nodes, form), model = LargeCollectionTests.Make(1, StorageMode.Memory, null);
+        LoopCluster cluster = Open(nodes, form, partitions: partitions);
+        LoopCluster model = LargeCollectionTests.Make(1, StorageMode.Memory, null);
         for (int step = 0; step < 60; step++)
         {
             string refilled = Keys[random.Below(Keys.Length)];
@@ -219,9 +225,10 @@ public sealed class MovedValueTests
         cluster.Ask(0, "HLEN", "b").ShouldBe(":199");
     }
 
-    private static LoopCluster Open(
-        int nodes, string form, byte level = ClusterLevel.Newest, long commandBytes = 32 << 20) => new(
-        nodes, partitions: 4, shards: 1, levelMax: level,
+    internal static LoopCluster Open(
+        int nodes, string form, byte level = ClusterLevel.Newest, long commandBytes = 32 << 20,
+        int partitions = 4) => new(
+        nodes, partitions, shards: 1, levelMax: level,
         options: new NodeOptions
         {
             ChunkedRowBytesMin = form == "record" ? 64 << 10 : 4 << 10,
@@ -247,7 +254,7 @@ public sealed class MovedValueTests
         return cluster;
     }
 
-    private static void Fill(LoopCluster cluster, string key, string type, int elements)
+    internal static void Fill(LoopCluster cluster, string key, string type, int elements)
     {
         cluster.Ask(0, "DEL", key);
         foreach (int[] numbers in Enumerable.Range(1, elements).Chunk(type == "stream" ? 1 : 20))
@@ -301,7 +308,7 @@ public sealed class MovedValueTests
         };
     }
 
-    private static string Run(LoopCluster cluster, int node, string[] commands, bool isScript)
+    internal static string Run(LoopCluster cluster, int node, string[] commands, bool isScript)
     {
         if (isScript)
             return cluster.Ask(node, ["EVAL", RunAll, "0", .. commands]);
@@ -312,7 +319,7 @@ public sealed class MovedValueTests
     }
 
     /// <summary>Returns a key's TTL and content, without the order of a hash, which depends on its form.</summary>
-    private static string Describe(LoopCluster cluster, int node, string key, string type)
+    internal static string Describe(LoopCluster cluster, int node, string key, string type)
     {
         string content = type switch
         {

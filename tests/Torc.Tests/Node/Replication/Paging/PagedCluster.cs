@@ -72,7 +72,8 @@ internal static class PagedCluster
     public static HashSet<NodeAddress> ListNodes(this LoopCluster cluster, int node, string key)
     {
         var name = new RecordKey(0, (ushort)cluster[node].PartitionOf(key), System.Text.Encoding.UTF8.GetBytes(key));
-        var source = new NodeSource(cluster.ShardOf(node).For.Chunks, name);
+        Shard shard = cluster.ShardOf(node);
+        var source = new NodeSource(shard.For.Chunks, shard.Chunks.Table.StorageNameOf(name));
         var unvisited = new Stack<NodeAddress>(cluster.RowOf(node, key)?.Manifest?.Trees?.Nodes ?? []);
         HashSet<NodeAddress> reached = [];
         while (unvisited.TryPop(out NodeAddress next))
