@@ -18,6 +18,8 @@ public sealed record PagingCoverage
 
     public long FetchedNodes { get; init; }
 
+    public long Handovers { get; init; }
+
     public long CrashesInCheckpoints { get; init; }
 
     public long CrashesInSweeps { get; init; }
@@ -37,6 +39,7 @@ public sealed record PagingCoverage
         Evictions = Evictions + other.Evictions,
         Sweeps = Sweeps + other.Sweeps,
         FetchedNodes = FetchedNodes + other.FetchedNodes,
+        Handovers = Handovers + other.Handovers,
         CrashesInCheckpoints = CrashesInCheckpoints + other.CrashesInCheckpoints,
         CrashesInSweeps = CrashesInSweeps + other.CrashesInSweeps,
         CheckedReads = CheckedReads + other.CheckedReads,
@@ -48,7 +51,7 @@ public sealed record PagingCoverage
         $"paging: {Conversions} conversions, {Checkpoints} checkpoints, {Faults} faults, {Evictions} evictions, "
         + $"{Sweeps} sweeps, {FetchedNodes} fetched nodes, {CrashesInCheckpoints} crashes in checkpoints and "
         + $"{CrashesInSweeps} in sweeps, {CheckedReads} checked reads, {OrphanChecks} orphan checks, "
-        + $"up to {HeightMax} levels";
+        + $"{Handovers} handovers, up to {HeightMax} levels";
 
     /// <summary>Returns the counts of a process that is exiting.</summary>
     internal static PagingCoverage Of(NodeHost host, bool isCrash) => host.Shards.Aggregate(
@@ -77,5 +80,6 @@ public sealed record PagingCoverage
         Evictions = paging.Cache.Evictions,
         Sweeps = paging.Sweeps,
         FetchedNodes = paging.FetchedNodes,
+        Handovers = paging.Handovers,
     };
 }

@@ -60,6 +60,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private bool _isConfirmed; // the reads were validated after the last key was held
     private bool _isRerunPlanned; // this attempt has only prepared the next one, and has lost no race
     private bool _copiesValues; // too few replicas could hand over a moved value
+    private bool _loadsFirst; // a hold has ended during an evaluation, perhaps because its row took long to load
 
     // The current round of requests to coordinators, in the phases Holding and Evaluating.
     private readonly List<TransactionRow> _asked = []; // in the order of the requests
@@ -214,7 +215,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         _isConfirmed = false;
         bool ignoresValues = IgnoresValues;
         ulong flags = (_attempts > 0 ? HoldClaim.IsRetry : 0) | (_rows.Held.Any() ? HoldClaim.HoldsOtherKeys : 0)
-            | (MayMoveValues ? HoldClaim.MayMoveValue : 0);
+            | (MayMoveValues ? HoldClaim.MayMoveValue : 0) | (MayMoveValues && !_loadsFirst ? HoldClaim.DefersLoad : 0);
         foreach (TransactionRow row in _asked.ToArray())
         {
             row.HoldId = Session.NextUniqueId() | flags;
@@ -356,6 +357,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             Take(_asked[index], reply);
         if (_answered < _asked.Count)
             return;
+        _loadsFirst |= _phase == Phase.Evaluating && _stillHeld < _asked.Count;
         if (_phase == Phase.Evaluating && !_error.AsSpan().StartsWith("ERR"u8)
             && !_error.AsSpan().StartsWith("DAMAGED"u8))
             ContinueOrRunAgain(_stillHeld == _asked.Count, transaction.RunOnHeldRows);

@@ -95,7 +95,7 @@ internal sealed class OwnerTable(ShardForChunks shard)
         return true;
     }
 
-    /// <summary>Logs that a key has a generated storage name. Call it before storing anything under that name.</summary>
+    /// <summary>Logs that a key has a generated storage name. Call it before storing anything under it.</summary>
     public bool TryRecord(ChunkOwner owner, ColdRead? finished, out ColdRead? cold)
     {
         cold = null;
@@ -151,7 +151,7 @@ internal sealed class OwnerTable(ShardForChunks shard)
         }
     }
 
-    /// <summary>An owner without a record needs none to be detached, because the key's next record implies that.</summary>
+    /// <summary>An owner without a record needs none now, because the key's next record detaches it.</summary>
     private bool TryDetach(ChunkOwner owner, ColdRead? finished, out ColdRead? cold)
     {
         cold = null;

@@ -86,6 +86,7 @@ internal sealed class ValueHandover
         Shard.Store.ReservedSpace.IsUsingReservation = true;
         bool isAssigned = Table.TryAssign(_owner, Destination, finished, out cold);
         Shard.Store.ReservedSpace.IsUsingReservation = false;
+        Shard.Paging.Handovers += isAssigned ? 1 : 0;
         return isAssigned;
     }
 

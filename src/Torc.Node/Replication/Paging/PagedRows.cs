@@ -79,6 +79,9 @@ internal sealed class PagedRows
     /// <summary>The number of tree nodes fetched from other replicas.</summary>
     public long FetchedNodes { get; set; }
 
+    /// <summary>The chunked or paged values that renames have given to another key without a copy.</summary>
+    public long Handovers { get; set; }
+
     /// <summary>
     /// Rows are paged earlier when disk space is low, because the checkpoint of an unpaged row needs room for all of
     /// it.

@@ -29,6 +29,6 @@ public sealed class PagingRunTests
     private static bool IsComplete(PagingCoverage total) => total is
     {
         Conversions: > 0, Checkpoints: > 0, Faults: > 0, Evictions: > 0, Sweeps: > 0, FetchedNodes: > 0,
-        CrashesInCheckpoints: > 0, CheckedReads: > 0, OrphanChecks: > 0, HeightMax: >= 3,
+        CrashesInCheckpoints: > 0, CheckedReads: > 0, OrphanChecks: > 0, Handovers: > 0, HeightMax: >= 3,
     };
 }

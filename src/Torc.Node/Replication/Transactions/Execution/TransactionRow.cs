@@ -469,7 +469,8 @@ internal sealed class TransactionRow : ITurnRow
         scratch.Clear();
         byte[] ids = _isChanged ? read.RequestIds : RequestIdsOfRewrite(chunks, read, wallMs);
         RowWriter.WithRequestIds(scratch, row, NewRequestRecord is null ? ids : AppliedRequests.Append(ids, NewRequestRecord));
-        var entry = new BatchEntry(StorageKeyspace, Key.ToArray(), _commitVersion, scratch.Written.ToArray(), value.Base)
+        var entry = new BatchEntry(
+            StorageKeyspace, Key.ToArray(), _commitVersion, scratch.Written.ToArray(), value.Base)
         {
             Origin = IsHandedOver && value.IsManifest && Origin is { } origin
                 ? new MoveOrigin(origin.StorageKeyspace, origin.Key.ToArray(), origin.Version, _movedPatch!)

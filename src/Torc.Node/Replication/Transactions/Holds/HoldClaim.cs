@@ -13,10 +13,10 @@ internal sealed class HoldClaim(ShardForHolds shard)
     /// <summary>
     /// Flags in the low bits of a hold ID. In order, they mean that the transaction was aborted before, that it holds
     /// other keys, that it has asked for another key just before this one, and, from cluster level 10 on, that it may
-    /// move a value to another key.
+    /// move a value to another key, and that a chunked row should be loaded only if a command needs its content.
     /// </summary>
-    public const ulong IsRetry = 1, HoldsOtherKeys = 2, RequestsOtherKeys = 4, MayMoveValue = 8,
-        Flags = IsRetry | HoldsOtherKeys | RequestsOtherKeys | MayMoveValue;
+    public const ulong IsRetry = 1, HoldsOtherKeys = 2, RequestsOtherKeys = 4, MayMoveValue = 8, DefersLoad = 16,
+        Flags = IsRetry | HoldsOtherKeys | RequestsOtherKeys | MayMoveValue | DefersLoad;
 
     /// <summary>Bounds the wait for older claims, because their owners may be waiting for this transaction.</summary>
     private const int YieldMsMax = 60;

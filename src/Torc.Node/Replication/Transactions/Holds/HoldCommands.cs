@@ -121,13 +121,12 @@ internal static class HoldCommands
     public static bool IsHold(CommandSpec spec) => ReferenceEquals(spec.Name, Hold);
 
     /// <summary>
-    /// Whether a hold is granted without loading a chunked row, because the transaction may only move or replace it.
-    /// Any other command then has to load the row before the hold times out, so a retry loads it first. The request of a
-    /// granted hold has no ID, and only compares versions.
+    /// Whether a hold goes ahead without loading a chunked row, because the transaction may only move or replace it.
+    /// The request of a granted hold has no ID, and only compares versions.
     /// </summary>
     public static bool DefersLoad(Request request, ClusterMap map) => IsHold(request.Spec)
         && (request.Arguments.Count <= HoldIdIndex
-            || ((HoldIdOf(request) & (HoldClaim.MayMoveValue | HoldClaim.IsRetry)) == HoldClaim.MayMoveValue
+            || (map.Level >= ClusterLevel.Handovers && (HoldIdOf(request) & HoldClaim.DefersLoad) != 0
                 && !map.Feeds.Covers(request.Keyspace, request.Key)));
 
     public static bool IsRelease(CommandSpec spec) => ReferenceEquals(spec.Name, Release);

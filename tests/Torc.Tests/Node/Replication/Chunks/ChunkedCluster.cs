@@ -21,8 +21,8 @@ internal static class ChunkedCluster
     /// </summary>
     public static LoopCluster Of(
         int nodes, StorageMode mode = StorageMode.Log, long residentBytes = 1 << 26, int dataCenters = 1,
-        PagingOptions? paging = null, byte levelMax = ClusterLevel.Newest) => new(
-        nodes, partitions: 1, shards: 1, dataCenters: dataCenters, levelMax: levelMax,
+        PagingOptions? paging = null, byte levelMax = ClusterLevel.Newest, int partitions = 1) => new(
+        nodes, partitions, shards: 1, dataCenters: dataCenters, levelMax: levelMax,
         options: new NodeOptions { ChunkBytes = 4 << 10, Paging = paging ?? new() { RowBytesMin = int.MaxValue } },
         storage: new StorageOptions
         {
@@ -34,8 +34,8 @@ internal static class ChunkedCluster
 
     public static ShardStore StoreOf(this LoopCluster cluster, int node) => cluster[node].Node.Shards[0].Store;
 
-    public static long ChunksOf(this LoopCluster cluster, int node) =>
-        cluster.StoreOf(node).Counts(KeyspaceSettings.ChunksId, 0).Records;
+    public static long ChunksOf(this LoopCluster cluster, int node) => Enumerable.Range(0, cluster.Partitions)
+        .Sum(partition => cluster.StoreOf(node).Counts(KeyspaceSettings.ChunksId, (ushort)partition).Records);
 
     /// <summary>Sends a command, and lets time pass until it is answered.</summary>
     public static string Ask(this LoopCluster cluster, int node, params string[] command)

@@ -54,7 +54,7 @@ public sealed class MovedChunksTests
     [Fact]
     public void A_rename_includes_fields_that_are_added_while_it_copies_the_chunks()
     {
-        LoopCluster cluster = ChunkedCluster.Of(3);
+        LoopCluster cluster = ChunkedCluster.Of(3, partitions: 2);
         cluster.FillHash("old", Thousands);
         cluster.Elapse(10_000);
         long chunks = cluster.ChunksOf(0);
@@ -73,7 +73,7 @@ public sealed class MovedChunksTests
     [Fact]
     public void A_rename_fails_if_there_is_no_memory_for_a_second_copy()
     {
-        LoopCluster cluster = ChunkedCluster.Of(1, StorageMode.Memory, residentBytes: 4 << 20);
+        LoopCluster cluster = ChunkedCluster.Of(1, StorageMode.Memory, residentBytes: 4 << 20, partitions: 2);
         cluster.Ask(0, "SET", "old", Text).ShouldBe("+OK");
         cluster.Ask(0, "GETRANGE", "old", "0", "0").ShouldBe($"$1 {Text[0]}");
         for (int filler = 0; cluster.Ask(0, "SET", $"filler{filler}", Text[..10_000]) == "+OK"; filler++)

@@ -85,6 +85,41 @@ public sealed class HandoverTests
             .ShouldBe($"*2 +OK $3 {text[..3]}");
     }
 
+    [Fact]
+    public void A_long_string_is_copied_to_another_partition_without_loading_it()
+    {
+        LoopCluster cluster = Open(3, "chunked");
+        string text = ChunkedCluster.Text(200_000);
+        cluster.Ask(0, "SET", Staging, text).ShouldBe("+OK");
+
+        cluster.Ask(0, "COPY", Staging, "elsewhere").ShouldBe(":1");
+
+        for (int node = 0; node < 3; node++)
+            cluster.RowOf(node, Staging)!.IsLoaded.ShouldBeFalse();
+        cluster.Ask(1, "GET", "elsewhere").ShouldBe($"$200000 {text}");
+    }
+
+    [Fact]
+    public void A_rename_that_is_aborted_leaves_both_values()
+    {
+        LoopCluster cluster = WithValues(3, "paged");
+        string before = Contents(cluster, 0);
+        cluster[0].Send("RENAME", Staging, Live);
+        for (int hop = 0; hop < 100 && cluster.ShardOf(0).Locks.IsEmpty; hop++)
+            cluster.Hop();
+        cluster.ShardOf(0).Chunks.Owners.ShouldContain(static owner => owner.IsPinned);
+
+        cluster.Kill(0);
+        cluster.Elapse(10_000);
+        cluster.RestartLinks(0);
+        cluster.Elapse(30_000);
+
+        cluster[0].TakeOutput().ShouldStartWith("-");
+        cluster.ShardOf(0).Chunks.Owners.ShouldNotContain(static owner => owner.IsPinned);
+        Contents(cluster, 0).ShouldBe(before);
+        ShouldAgree(cluster);
+    }
+
     [Theory]
     [InlineData("GET", Staging)]
     [InlineData("GET", Live)]

@@ -26,11 +26,11 @@ public sealed class PagedRenameTests
     [Theory]
     [InlineData(1)]
     [InlineData(4_000)]
-    public void A_rename_that_takes_minutes_succeeds_under_writes(int pushedBytes)
+    public void A_rename_to_another_partition_that_takes_minutes_succeeds_under_writes(int pushedBytes)
     {
-        Start(residentBytes: 1);
+        Start(residentBytes: 1, partitions: 2);
         SlowDown(0, 1, 2);
-        string reply = _cluster[0].Send("RENAME", "l", "other"), pushes = "";
+        string reply = _cluster[0].Send("RENAME", "l", "old"), pushes = "";
 
         for (int read = 0; read < ReadsMax && reply == ""; read++)
         {
@@ -48,8 +48,8 @@ public sealed class PagedRenameTests
         pushes.ShouldNotContain("-");
         int length = pushes.Split([' ', ':'], StringSplitOptions.RemoveEmptyEntries).Max(int.Parse);
         length.ShouldBeGreaterThan(Elements + 140, "the list takes writes for more than a minute");
-        _cluster.Ask(2, "LLEN", "other").ShouldBe($":{length}");
-        _cluster.Ask(2, "LINDEX", "other", "777").ShouldBe($"$500 {ChunkedCluster.Text(500, 777)}");
+        _cluster.Ask(2, "LLEN", "old").ShouldBe($":{length}");
+        _cluster.Ask(2, "LINDEX", "old", "777").ShouldBe($"$500 {ChunkedCluster.Text(500, 777)}");
         _cluster.Ask(2, "EXISTS", "l").ShouldBe(":0");
     }
 
@@ -91,9 +91,9 @@ public sealed class PagedRenameTests
     }
 
     /// <summary>Creates a list whose last 40 elements are only in its journal, if memory allows.</summary>
-    private void Start(long residentBytes)
+    private void Start(long residentBytes, int partitions = 1)
     {
-        _cluster = ChunkedCluster.Of(3, residentBytes: residentBytes, paging: Paging);
+        _cluster = ChunkedCluster.Of(3, residentBytes: residentBytes, paging: Paging, partitions: partitions);
         Push(0, Elements);
         _cluster.Elapse(5_000);
         Push(Elements, 40);
