@@ -16,7 +16,6 @@
 // all values that were ever renamed from one key.
 
 using Torc.Core.Maps;
-using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Paxos;
 using Torc.Storage;

@@ -16,13 +16,12 @@ namespace Torc.Node.Replication.Chunks;
 /// </remarks>
 internal sealed class ValueHandover
 {
-    private readonly ChunkOwner _owner;
     private readonly byte[] _origin, _destination;
     private LargeRow? _row;
 
     public ValueHandover(ChunkOwner owner, in RecordKey origin, in RecordKey destination)
     {
-        _owner = owner;
+        Owner = owner;
         _origin = OwnerRecord.Encode(origin);
         _destination = OwnerRecord.Encode(destination);
         owner.Pin();
@@ -30,16 +29,16 @@ internal sealed class ValueHandover
         Table.Relate(destination, owner);
     }
 
-    public RecordKey Origin => OwnerRecord.Decode(_origin, _owner.Partition);
+    public RecordKey Origin => OwnerRecord.Decode(_origin, Owner.Partition);
 
-    public RecordKey Destination => OwnerRecord.Decode(_destination, _owner.Partition);
+    public RecordKey Destination => OwnerRecord.Decode(_destination, Owner.Partition);
 
     /// <summary>Whether the value's records belong to the new key.</summary>
-    public bool IsAssigned => Table.Find(Destination) == _owner;
+    public bool IsAssigned => Table.Find(Destination) == Owner;
 
-    public ChunkOwner Owner => _owner;
+    public ChunkOwner Owner { get; }
 
-    private ShardForChunks Shard => _owner.Shard;
+    private ShardForChunks Shard => Owner.Shard;
 
     private OwnerTable Table => Shard.Chunks.Table;
 
@@ -58,7 +57,7 @@ internal sealed class ValueHandover
             || Version.FromNumber(record.Version) != original
             || manifest.EncodedBytes + addedBytes + ChunkedRows.RecordOverheadBytes > Shard.RecordBytesMax)
         {
-            Shard.Paging.Scrub.Request(_owner.Partition); // finds the tree nodes of a later checkpoint
+            Shard.Paging.Scrub.Request(Owner.Partition); // finds the tree nodes of a later checkpoint
             return null;
         }
         large.Row = row.UnloadedCopy(original);
@@ -84,7 +83,7 @@ internal sealed class ValueHandover
     public bool TryAssign(ColdRead? finished, out ColdRead? cold)
     {
         Shard.Store.ReservedSpace.IsUsingReservation = true;
-        bool isAssigned = Table.TryAssign(_owner, Destination, finished, out cold);
+        bool isAssigned = Table.TryAssign(Owner, Destination, finished, out cold);
         Shard.Store.ReservedSpace.IsUsingReservation = false;
         Shard.Paging.Handovers += isAssigned ? 1 : 0;
         return isAssigned;
@@ -108,5 +107,5 @@ internal sealed class ValueHandover
             Shard.Chunks.Maintain(key, row);
     }
 
-    public void End() => _owner.Unpin();
+    public void End() => Owner.Unpin();
 }

@@ -2,9 +2,12 @@ using System.Text;
 using Torc.Base;
 using Torc.Commands.Restore.Reading;
 using Torc.Core.Maps;
+using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
+using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Resharding;
 using Torc.Simulator.Disks;
+using Torc.Storage;
 using Torc.Storage.Inspection;
 using Torc.Tests.Commands.Restore;
 using Torc.Tests.Node.Replication.Chunks;
@@ -97,6 +100,52 @@ public sealed class HandoverTests
         for (int node = 0; node < 3; node++)
             cluster.RowOf(node, Staging)!.IsLoaded.ShouldBeFalse();
         cluster.Ask(1, "GET", "elsewhere").ShouldBe($"$200000 {text}");
+    }
+
+    [Fact]
+    public void A_node_without_files_hands_over_a_chunked_value()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(3, StorageMode.Memory);
+        cluster.FillHash(Staging, thousands: 8);
+        cluster.Elapse(20_000);
+        LargeRow row = cluster.RowOf(2, Staging)!;
+
+        cluster.Ask(0, "RENAME", Staging, Live).ShouldBe("+OK");
+
+        cluster.RowOf(2, Live).ShouldBeSameAs(row);
+        cluster.Ask(1, "HGET", Live, "field7").ShouldBe("$6 value7");
+        cluster.Ask(0, "DEL", Live).ShouldBe(":1");
+        cluster.Elapse(CleanupMs);
+        ShouldStoreNothing(cluster);
+    }
+
+    [Theory]
+    [InlineData("chunked")]
+    [InlineData("paged")]
+    public void A_checkpoint_that_is_running_finishes_under_the_new_key(string form)
+    {
+        LoopCluster cluster = WithValues(3, form);
+        cluster.Ask(0, "HSET", Staging, "1", "changed").ShouldBe(":0");
+        string content = Describe(cluster, 0, Staging, "hash");
+        LargeRow row = cluster.RowOf(2, Staging)!;
+        ChunkManifest before = row.Manifest!;
+        var held = new Queue<(int Shard, ColdRead Read)>();
+        cluster[2].HeldReads = held;
+        var key = new RecordKey(0, (ushort)cluster[0].PartitionOf(Staging), Encoding.ASCII.GetBytes(Staging));
+        ChunkOwner owner = cluster.ShardOf(2).Chunks.OwnerOf(key);
+        cluster[2].ShardTurn(0, shard => shard.Chunks.Checkpoint(owner, row).ShouldNotBeNull());
+
+        cluster.Ask(0, "RENAME", Staging, Live).ShouldBe("+OK");
+        owner.IsCheckpointing.ShouldBeTrue();
+        cluster[2].HeldReads = null;
+        while (held.TryDequeue(out (int Shard, ColdRead Read) next))
+            cluster[2].Read(next.Shard, next.Read);
+
+        cluster.RowOf(2, Live).ShouldBeSameAs(row);
+        row.Manifest.ShouldNotBeSameAs(before);
+        cluster.Elapse(CleanupMs);
+        ShouldAgree(cluster);
+        Describe(cluster, 2, Live, "hash").ShouldBe(content);
     }
 
     [Fact]
