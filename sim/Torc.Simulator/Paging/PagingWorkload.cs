@@ -94,6 +94,8 @@ public sealed record PagingWorkload
         UnpagedBytesMax = rowBytesMin << random.Below(5),
         Shape = new TreeShape(LeafBytesMax: 4 << random.Below(5), ChildrenMax: (int)random.Between(4, 9)),
         MemoryBytesMax = (long)((4 << 10) * Math.Pow(2, 8 * random.NextDouble())),
+        StepBytes = 64 << random.Fork("steps").Below(14),
+        PatchSplicesMax = 1 << random.Fork("parts").Below(12),
     };
 
     private static FaultOptions WithCrashes(FaultOptions faults) => faults with

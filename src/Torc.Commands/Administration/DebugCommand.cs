@@ -1,5 +1,6 @@
 using Torc.Commands.Keys;
 using Torc.Commands.Types;
+using Torc.Core.Rows;
 using Torc.Node;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
@@ -130,6 +131,16 @@ internal static class DebugCommand
         long idle = ObjectCommand.IdleSeconds(context), clock = (context.Now.WallMs / 1_000 - idle) & ((1 << LruClockBits) - 1);
         string encoding = DataTypes.Of(context.Row.Kind).EncodingOf(context.Row, context.Now.EarliestMs).Text();
         context.Reply.SimpleString($"Value at:0x{context.Request.KeyHash:x} refcount:1 encoding:{encoding} "
-            + $"serializedlength:{FullValueLimit.BytesOf(context.Row)} lru:{clock} lru_seconds_idle:{idle}");
+            + $"serializedlength:{FullValueLimit.BytesOf(context.Row)} lru:{clock} lru_seconds_idle:{idle} "
+            + $"torc_form:{FormOf(context.Row)}");
     }
+
+    /// <summary>How the replica that answers stores the value (docs/internals/large-collections.md).</summary>
+    private static string FormOf(in RowView row) => row.Large switch
+    {
+        null => "packed",
+        { Manifest: null } => "pages",
+        { Manifest.Trees: null } => "chunks",
+        _ => "paged",
+    };
 }

@@ -22,17 +22,13 @@ internal static class RandomFields
 
     private static int[] Draw(in ReadContext context, SeededRandom random, int count)
     {
-        var header = HashHeader.Of(context.Row);
-        long clockMs = header.ClockAt(context.Now.EarliestMs);
+        var fields = new ElementReader(context.Row, context.Now.EarliestMs);
         int[] ranks = new int[Math.Abs(count)];
         HashSet<int> taken = [];
         for (int found = 0; found < ranks.Length;)
         {
-            int rank = random.Below(header.Fields);
-            var field = new ElementReader(context.Row, wallMs: 0);
-            field.Skip(rank);
-            field.MoveNext();
-            if ((field.ExpiryMs == 0 || field.ExpiryMs > clockMs) && (count < 0 || taken.Add(rank)))
+            int rank = random.Below(fields.Remaining);
+            if (fields.IsLiveAt(rank) && (count < 0 || taken.Add(rank)))
                 ranks[found++] = rank;
         }
         return ranks;

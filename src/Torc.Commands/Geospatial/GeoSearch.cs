@@ -1,4 +1,5 @@
 using Torc.Core.Rows;
+using Torc.Core.Rows.Steps;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Geospatial;
@@ -13,6 +14,12 @@ internal static class GeoSearch
     /// <summary>The approximate memory of one result, without its name.</summary>
     private const int FoundBytes = 64;
 
+    /// <summary>Testing a member takes about as long as searching this many bytes.</summary>
+    private const int MemberCostBytes = 128;
+
+    /// <summary>With COUNT, the results are cut down to it when there are twice as many, plus this number.</summary>
+    private const int SurplusMin = 64;
+
     /// <param name="Name">The member's name.</param>
     /// <param name="Score">The member's score, which encodes its position.</param>
     /// <param name="Distance">The distance from the center, in the requested unit.</param>
@@ -22,7 +29,8 @@ internal static class GeoSearch
     public readonly record struct Found(byte[] Name, double Score, double Distance, int Cell);
 
     /// <summary>Runs the search. Returns null if the member given as the center does not exist.</summary>
-    public static List<Found>? Find(ElementReader members, CommandBuffer arguments, in GeoSearchOptions options)
+    public static List<Found>? Find(
+        ElementReader members, CommandBuffer arguments, in GeoSearchOptions options, CommandProgress progress)
     {
         GeoPoint center = options.Center ?? options.Polygon?.Centroid() ?? default;
         if (options.MemberAt > 0)
@@ -33,31 +41,36 @@ internal static class GeoSearch
             center = GeoPoint.Of(member.Score);
         }
         GeoShape shape = options.Shape(center);
-        var found = new List<Found>();
+        State state = progress.Resume<State>();
+        List<Found> found = state.Results;
         Span<GeoCell> cells = stackalloc GeoCell[CellsMax];
         Span<ulong> numbers = stackalloc ulong[CellsMax];
         int count = shape.Cover(cells);
         for (int i = 0; i < count; i++)
             numbers[i] = cells[i].Number;
         int restBits = 2 * (GeoCell.StepsMax - cells[0].Steps);
-        long bytes = 0, wanted = options.IsAny ? options.Count : long.MaxValue;
-        for (int cell = 0; cell < count && found.Count < wanted; cell++)
+        long wanted = options.IsAny ? options.Count : long.MaxValue;
+        for (; state.Cell < count && found.Count < wanted; state.Cell++, state.VisitedInCell = 0)
         {
-            if (numbers[..cell].Contains(numbers[cell]))
+            ulong number = numbers[state.Cell];
+            if (numbers[..state.Cell].Contains(number))
                 continue;
             ElementReader inCell = members;
-            inCell.Skip(numbers[cell] == 0 ? 0 : members.RankOf(numbers[cell] << restBits, default));
-            while (found.Count < wanted && inCell.MoveNext() && (ulong)inCell.Score >> restBits == numbers[cell])
+            inCell.Skip((number == 0 ? 0 : members.RankOf(number << restBits, default)) + state.VisitedInCell);
+            while (found.Count < wanted && inCell.MoveNext() && (ulong)inCell.Score >> restBits == number)
             {
-                if (!shape.Contains(GeoPoint.Of(inCell.Score), out double distance))
-                    continue;
-                bytes += FoundBytes + inCell.Name.Length;
-                members.CheckMemory(bytes);
-                found.Add(new Found(inCell.Name.ToArray(), inCell.Score, distance / options.Unit, cell));
+                if (shape.Contains(GeoPoint.Of(inCell.Score), out double distance))
+                {
+                    members.CheckMemory(state.Bytes + FoundBytes + inCell.Name.Length);
+                    var member = new Found(inCell.Name.ToArray(), inCell.Score, distance / options.Unit, state.Cell);
+                    state.Add(member, options);
+                }
+                state.VisitedInCell++;
+                progress.Advance(MemberCostBytes);
             }
         }
         SortAndLimit(found, options);
-        return found;
+        return [.. found];
     }
 
     public static void Answer(List<Found> found, in GeoSearchOptions options, RespProtocol protocol, ByteWriter reply)
@@ -94,5 +107,26 @@ internal static class GeoSearch
         Found[] kept = [.. ordered.Take(wanted)];
         found.Clear();
         found.AddRange(kept);
+    }
+
+    private sealed class State
+    {
+        public List<Found> Results { get; } = [];
+
+        public long Bytes { get; private set; }
+
+        public int Cell { get; set; }
+
+        public int VisitedInCell { get; set; }
+
+        public void Add(Found member, in GeoSearchOptions options)
+        {
+            Results.Add(member);
+            Bytes += FoundBytes + member.Name.Length;
+            if (options.Count == 0 || (Results.Count - SurplusMin) / 2 < options.Count)
+                return;
+            SortAndLimit(Results, options);
+            Bytes = Results.Sum(static kept => (long)FoundBytes + kept.Name.Length);
+        }
     }
 }

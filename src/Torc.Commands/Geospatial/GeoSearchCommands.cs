@@ -1,6 +1,7 @@
 using Torc.Commands.Collections;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
+using Torc.Core.Rows.Steps;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -103,7 +104,7 @@ internal static class GeoSearchCommands
         GeoSearchOptions.TryParse(context.Arguments, form, mayStore, out GeoSearchOptions options);
         if (!context.IsLive)
             context.Reply.ArrayHeader(0);
-        else if (GeoSearch.Find(members, context.Arguments, options) is { } found)
+        else if (GeoSearch.Find(members, context.Arguments, options, CommandProgress.Of(context.Row)) is { } found)
             GeoSearch.Answer(found, options, context.Request.Protocol, context.Reply);
         else
             context.Reply.Error(MissingMember(context.Request, options));
@@ -137,7 +138,9 @@ internal static class GeoSearchCommands
                 return;
             GeoSearchOptions.TryParse(context.Arguments, form, mayStore: true, out GeoSearchOptions options);
             List<GeoSearch.Found>? found = rows[0] is { } row
-                ? GeoSearch.Find(new ElementReader(RowKind.SortedSet, row.Value, 0), context.Arguments, options)
+                ? GeoSearch.Find(
+                    new ElementReader(RowKind.SortedSet, row.Value, 0), context.Arguments, options,
+                    CommandProgress.None)
                 : [];
             if (found is null)
             {

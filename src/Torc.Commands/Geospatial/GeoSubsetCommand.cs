@@ -1,5 +1,6 @@
 using Torc.Commands.Collections;
 using Torc.Core.Rows;
+using Torc.Core.Rows.Steps;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -41,7 +42,7 @@ internal static class GeoSubsetCommand
         var form = (GeoSearchForm)NumberArgument.At(context.Arguments, FormAt);
         GeoSearchOptions.TryParse(search, form, mayStore: true, out GeoSearchOptions options);
         var members = new ElementReader(context.Row, 0);
-        List<GeoSearch.Found> found = GeoSearch.Find(members, search, options) ?? [];
+        List<GeoSearch.Found> found = GeoSearch.Find(members, search, options, CommandProgress.Of(context.Row)) ?? [];
         double centerScore = 0;
         bool hasCenter = options.MemberAt > 0 && members.TryGetScore(search[options.MemberAt], out centerScore);
         var subset = new ElementTable(RowKind.SortedSet, default, 0);

@@ -1,6 +1,7 @@
 using Torc.Commands.Collections;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Steps;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -92,30 +93,56 @@ internal static class ListCommands
 
     private static void OnInsert(ref WriteContext context)
     {
-        if (!context.TryOpenElements(RowKind.List, out ElementTable elements))
+        if (!TryCount(context, out int count))
             return;
-        List<int> found = Find(context, fromEnd: false, wanted: 1);
-        if (found is [int rank])
-            elements.Insert(context.Arguments[2].Is("AFTER"u8) ? rank + 1 : rank, context.Arguments[4]);
-        int count = elements.Count;
-        context.StoreIf(found.Count > 0, RowKind.List, ref elements);
-        context.Reply.Integer(found.Count > 0 ? count : context.IsLive ? -1 : 0);
+        if (Find(context, new ListQuery(IsFromEnd: false, Wanted: 1)) is not [ListMatches pivot])
+        {
+            context.Reply.Integer(context.IsLive ? -1 : 0);
+            return;
+        }
+        using var bytes = new ByteWriter();
+        var patch = new PatchWriter(bytes);
+        long offset = pivot.Offset + (context.Arguments[2].Is("AFTER"u8) ? pivot.Bytes : 0);
+        ElementWriter.WriteBytes(patch.Splice(offset, removed: 0), context.Arguments[4]);
+        ElementWriter.WriteHeader(patch.Header(), count + 1);
+        context.Patch(RowKind.List, context.Row.ExpiryMs, bytes.Written);
+        context.Reply.Integer(count + 1);
     }
 
-    /// <summary>Returns the indexes of the elements that equal argument 3: LINSERT's pivot or LREM's element.</summary>
-    private static List<int> Find(scoped in WriteContext context, bool fromEnd, long wanted) =>
-        context.IsLive ? ListSearch.Find(new ElementReader(context.Row, 0), context.Arguments[3], fromEnd, wanted) : [];
+    /// <summary>Counts the elements of a list that may be changed, or writes an error and returns false.</summary>
+    private static bool TryCount(scoped in WriteContext context, out int count)
+    {
+        bool isList = context.TryGetLargeRow(RowKind.List, out _)
+            || context.TryElements(RowKind.List, out ReadOnlySpan<byte> _);
+        count = isList && context.IsLive ? new ElementReader(context.Row, 0).Remaining : 0;
+        return isList;
+    }
+
+    /// <summary>Finds the elements that equal argument 3: LINSERT's pivot or LREM's element.</summary>
+    private static List<ListMatches> Find(scoped in WriteContext context, in ListQuery query) =>
+        context.IsLive ? ListSearch.Find(context.Row, context.Arguments[3], query) : [];
 
     private static void OnRemove(ref WriteContext context)
     {
-        if (!context.TryOpenElements(RowKind.List, out ElementTable elements))
+        if (!TryCount(context, out int count))
             return;
-        long count = ArgumentText.Integer(context.Arguments[2]);
-        List<int> found = Find(context, fromEnd: count < 0, count is 0 or long.MinValue ? long.MaxValue : Math.Abs(count));
-        foreach (int rank in found)
-            elements.Remove(elements.SlotOfRank(rank));
-        int removed = found.Count;
-        context.StoreIf(removed > 0, RowKind.List, ref elements);
+        long asked = Math.Clamp(ArgumentText.Integer(context.Arguments[2]), -int.MaxValue, int.MaxValue);
+        List<ListMatches> found = Find(context, new ListQuery(asked < 0, asked == 0 ? count : (int)Math.Abs(asked)));
+        if (asked < 0)
+            found.Reverse();
+        using var bytes = new ByteWriter();
+        var patch = new PatchWriter(bytes);
+        int removed = 0;
+        foreach (ListMatches matches in found)
+        {
+            patch.Splice(matches.Offset, matches.Bytes);
+            removed += matches.Count;
+        }
+        ElementWriter.WriteHeader(patch.Header(), count - removed);
+        if (removed > 0 && removed == count)
+            context.Delete();
+        else if (removed > 0)
+            context.Patch(RowKind.List, context.Row.ExpiryMs, bytes.Written);
         context.Reply.Integer(removed);
     }
 

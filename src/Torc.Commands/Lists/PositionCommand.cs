@@ -1,4 +1,5 @@
 using Torc.Core.Rows;
+using Torc.Core.Rows.Steps;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -63,17 +64,22 @@ internal static class PositionCommand
         if (!context.TryElements(RowKind.List, out ElementReader elements))
             return;
         TryParse(context.Arguments, out Options options);
-        long skipped = Math.Min(Math.Abs(options.Rank) - 1, int.MaxValue),
-            wanted = options.Count switch { < 0 => 1, 0 or > int.MaxValue => int.MaxValue, _ => options.Count };
-        List<int> found = ListSearch.Find(
-            elements, context.Arguments[2], fromEnd: options.Rank < 0, skipped + wanted,
-            options.LengthMax == 0 ? long.MaxValue : options.LengthMax);
-        found.RemoveRange(0, (int)Math.Min(skipped, found.Count));
-        if (options.Count < 0 && found.Count == 0)
+        var query = new ListQuery(
+            IsFromEnd: options.Rank < 0,
+            Wanted: options.Count switch { < 0 => 1, 0 or > int.MaxValue => int.MaxValue, _ => (int)options.Count },
+            Skipped: (int)Math.Min(Math.Abs(options.Rank) - 1, int.MaxValue),
+            ExaminedMax: options.LengthMax is 0 or > int.MaxValue ? int.MaxValue : (int)options.LengthMax);
+        List<ListMatches> found = context.IsLive ? ListSearch.Find(context.Row, context.Arguments[2], query) : [];
+        int count = found.Sum(static matches => matches.Count);
+        elements.CheckMemory((long)count * sizeof(int));
+        if (options.Count < 0 && count == 0)
             context.Reply.Null(context.Request.Protocol);
         else if (options.Count >= 0)
-            context.Reply.ArrayHeader(found.Count);
-        foreach (int index in found)
-            context.Reply.Integer(index);
+            context.Reply.ArrayHeader(count);
+        foreach (ListMatches matches in found)
+        {
+            for (int index = 0; index < matches.Count; index++)
+                context.Reply.Integer(matches.Rank + (query.IsFromEnd ? matches.Count - 1 - index : index));
+        }
     }
 }

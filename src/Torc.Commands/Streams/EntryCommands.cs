@@ -1,4 +1,5 @@
 using Torc.Commands.Collections;
+using Torc.Core.Rows.Steps;
 using Torc.Core.Rows.Streams;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
@@ -87,16 +88,16 @@ internal static class EntryCommands
         fields.Begin((arguments.Count - first) / 2);
         for (int i = first; i < arguments.Count; i += 2)
             fields.Add(arguments[i], arguments[i + 1]);
-        GroupReferences? references = options.OpenReferences(stream);
         ByteWriter? producers =
             options.ProducerAt > 0 ? IdempotencyCommands.EncodeProducersAfterAdd(context, stream, options, id) : null;
-        var edit = new StreamEdit(stream) { References = references, Producers = producers };
+        var edit = new StreamEdit(stream) { Producers = producers };
         int blockEntriesMax = context.Options.Commands.StreamBlockEntriesMax;
         edit.Add(id, fields, blockEntriesMax);
-        if (options.TrimFor(blockEntriesMax) is { } trim && edit.Trim(trim) > 0)
+        if (Trim(context, stream, ref edit, options, out CommandProgress progress) > 0)
             context.NextEvent = TrimEvent;
         context.Store(edit);
-        references?.Dispose();
+        if (progress.TryForget())
+            edit.References?.Dispose();
         producers?.Dispose();
         FreeList<NewStreamFields>.Return(fields);
         context.Reply.Id(id);
@@ -115,12 +116,27 @@ internal static class EntryCommands
         if (!context.TryStream(out StreamView stream))
             return;
         TrimOptions.TryParse(context.Arguments, isAdd: false, out TrimOptions options);
-        using GroupReferences? references = options.OpenReferences(stream);
-        var edit = new StreamEdit(stream) { References = references };
-        int removed = edit.Trim(options.TrimFor(context.Options.Commands.StreamBlockEntriesMax)!.Value);
+        var edit = new StreamEdit(stream);
+        int removed = Trim(context, stream, ref edit, options, out CommandProgress progress);
         if (removed > 0)
             context.Store(edit);
+        if (progress.TryForget())
+            edit.References?.Dispose();
         context.Reply.Integer(removed);
+    }
+
+    /// <summary>Applies the trimming options, if any, and returns the number of removed entries.</summary>
+    private static int Trim(
+        scoped in WriteContext context, scoped in StreamView stream, scoped ref StreamEdit edit,
+        scoped in TrimOptions options, out CommandProgress progress)
+    {
+        progress = CommandProgress.None;
+        if (options.TrimFor(context.Options.Commands.StreamBlockEntriesMax) is not { } trim)
+            return 0;
+        if (options.Policy is not { } policy || policy == ReferencePolicy.Keep)
+            return edit.Trim(trim);
+        progress = context.IsLive ? CommandProgress.Of(context.Row) : progress;
+        return edit.Trim(trim, stream, policy, progress);
     }
 
     private static void OnDelete(ref WriteContext context)

@@ -1,3 +1,4 @@
+using Torc.Core.Rows.Steps;
 using Torc.Core.Rows.Streams;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -200,14 +201,18 @@ internal static class GroupCommands
         if (FindGroup(ref context, out StreamView stream) is not { } group)
             return;
         int consumer = group.FindConsumer(context.Arguments[IdOrConsumerAt]);
-        long pending = 0;
-        if (consumer >= 0)
+        context.Reply.Integer(consumer < 0 ? 0 : group.Consumers[consumer].Pending);
+        if (consumer < 0)
         {
-            pending = group.Consumers[consumer].Pending;
-            group.RemoveConsumer(consumer);
-            GroupAccess.Store(ref context, stream, context.Arguments[GroupAt], group);
+            group.Dispose();
+            return;
         }
-        group.Dispose();
-        context.Reply.Integer(pending);
+        var progress = CommandProgress.Of(context.Row);
+        group = ConsumerRemoval.Run(group, consumer, progress);
+        var edit = new StreamEdit(stream);
+        edit.SetGroup(context.Arguments[GroupAt], group);
+        context.Store(edit);
+        if (progress.TryForget())
+            group.Dispose();
     }
 }

@@ -1,4 +1,5 @@
 using Torc.Commands.Collections;
+using Torc.Core.Rows.Steps;
 using Torc.Core.Rows.Streams;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -128,12 +129,11 @@ internal static class PendingCommands
     private static void AnswerRange(in ReadContext context, StreamGroup group, in Options options)
     {
         int? consumer = options.ConsumerAt == 0 ? null : group.FindConsumer(context.Arguments[options.ConsumerAt]);
-        StreamId to = options.To;
-        long idleMs = options.IdleMs, nowMs = context.Now.WallMs;
-        IEnumerable<PendingEntry> found = (consumer < 0 ? [] : group.PendingFrom(options.From, consumer))
-            .TakeWhile(entry => entry.Id <= to)
-            .Where(entry => entry.IsIdleFor(idleMs, nowMs))
-            .Take((int)Math.Min(options.Count, int.MaxValue));
+        long nowMs = context.Now.WallMs;
+        IEnumerable<PendingEntry> found = consumer < 0 ? [] : IdleSearch.Find(
+            group, (options.From, options.To), consumer, (options.IdleMs, nowMs),
+            (int)Math.Min(options.Count, int.MaxValue),
+            options.IdleMs > 0 ? CommandProgress.Of(context.Row) : CommandProgress.None);
         int start = context.Reply.Length, count = found.Count();
         context.Reply.ArrayHeader(count);
         foreach (PendingEntry entry in found.Take(count))

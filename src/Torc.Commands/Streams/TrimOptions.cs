@@ -86,10 +86,6 @@ internal struct TrimOptions
         return trim with { RemovedMax = _limit ?? RemovedBlocksMax * entries };
     }
 
-    /// <summary>Opens the stream's groups if trimming has to consult them.</summary>
-    public readonly GroupReferences? OpenReferences(scoped in StreamView stream) =>
-        Policy is { } policy and not ReferencePolicy.Keep && Trim is not null ? new(stream, policy) : null;
-
     private bool TryTakeRedis8Option(
         CommandBuffer arguments, scoped ref int at, bool isAdd, out ReadOnlySpan<byte> error)
     {

@@ -1,4 +1,5 @@
 using Torc.Commands.TimeSeries.Samples;
+using Torc.Core.Rows.Steps;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -40,7 +41,7 @@ internal static class SampleReads
         long cutoff = row.RetentionCutoff;
         if (!open.IsEmpty)
             row.Put(PackedSamples.Read(open)[0]);
-        List<Sample> samples = request.Query.Run(row, cutoff);
+        List<Sample> samples = request.Query.Run(row, cutoff, CommandProgress.Of(context.Row));
         if (samples.Count > SampleQuery.SamplesMax)
             context.Reply.LimitError(SeriesErrors.TooMany);
         return samples.Count > SampleQuery.SamplesMax ? null : samples;

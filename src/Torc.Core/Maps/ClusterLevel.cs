@@ -300,6 +300,9 @@ public static class ClusterLevel
     /// <summary>From this level on a forwarded SET carries its version, so that it can be sent again.</summary>
     public const byte ResentSets = 10;
 
+    /// <summary>From this level on the checkpoint of a paged row can include part of a change.</summary>
+    public const byte PartialPatches = 10;
+
     /// <summary>From this level on a replica applies the LIMIT of a SORT.</summary>
     public const byte SortWindows = 10;
 

@@ -216,6 +216,15 @@ public ref struct ElementReader
         return count <= 0;
     }
 
+    /// <summary>Whether the element that follows a number of others in a large collection is unexpired.</summary>
+    public readonly bool IsLiveAt(int skipped)
+    {
+        ElementReader element = this;
+        element.Skip(skipped);
+        element.ReadNext();
+        return element.IsLive;
+    }
+
     public bool MoveNext()
     {
         if (_left == NotComputed)

@@ -26,6 +26,15 @@ public ref struct ElementTable
     /// <summary>Bounds the fields that are loaded by their deadlines, so that a feed entry can list them.</summary>
     private const int ExpiringBytes = 32 << 10;
 
+    /// <summary>
+    /// A longer value of a paged hash is not copied, but read again if it is needed. Most commands only replace or
+    /// remove it.
+    /// </summary>
+    private const int CopiedValueBytesMax = 64;
+
+    /// <summary>The start of such a value.</summary>
+    private const int NotCopied = int.MaxValue;
+
     private readonly ReadOnlySpan<byte> _old;
     private readonly RowKind _kind;
     private readonly ElementBuffers _buffers;
@@ -33,6 +42,7 @@ public ref struct ElementTable
     private readonly HashHeader _header;
     private readonly long _clockMs; // the fields of a large hash count as expired up to this time
     private int _removedExpired;
+    private long _uncopiedBytes;
     private int _moved; // the only slot of a sorted set that may be out of order, or None or Many
     private int _searches;
     private int[]? _index; // a hash table by name; each entry is slot + 1, or 0 if empty
@@ -105,7 +115,7 @@ public ref struct ElementTable
 
     public readonly ReadOnlySpan<byte> Name(int slot) => Bytes(_buffers.Elements[slot].NameStart, _buffers.Elements[slot].NameLength);
 
-    public readonly ReadOnlySpan<byte> Value(int slot) => Bytes(_buffers.Elements[slot].ValueStart, _buffers.Elements[slot].ValueLength);
+    public readonly ReadOnlySpan<byte> Value(int slot) => ValueOf(_buffers.Elements[slot]);
 
     public readonly double Score(int slot) => _buffers.Elements[slot].Score;
 
@@ -148,9 +158,9 @@ public ref struct ElementTable
         ElementContent content = _large!.Elements;
         int rank = afterMs < _header.EarliestMs ? _header.Fields : content.RankAfterDeadline(afterMs);
         int end = content.RankAfterDeadline(upToMs);
-        long bytesMax = (2L * _buffers.Added.Length) + ExpiringBytes;
+        long bytesMax = (2 * (_buffers.Added.Length + _uncopiedBytes)) + ExpiringBytes;
         int left = Math.Min(countMax, _large.Paged?.OptionalChangesMax ?? int.MaxValue);
-        for (; rank < end && left > 0 && _buffers.Added.Length < bytesMax; left--)
+        for (; rank < end && left > 0 && _buffers.Added.Length + _uncopiedBytes < bytesMax; left--)
             Find(content.DeadlineAt(rank++).Name);
     }
 
@@ -390,6 +400,8 @@ public ref struct ElementTable
         var reader = new ElementReader(_kind, packed);
         reader.MoveNext();
         _buffers.Reserve(SlotCount + 1);
+        bool copiesValue = reader.Value.Length <= CopiedValueBytesMax || !IsPaged;
+        _uncopiedBytes += copiesValue ? 0 : reader.Value.Length;
         ref Element element = ref _buffers.Elements[SlotCount];
         element = new Element
         {
@@ -398,7 +410,7 @@ public ref struct ElementTable
             OldLength = packed.Length,
             NameStart = StoreBytes(reader.Name),
             NameLength = reader.Name.Length,
-            ValueStart = StoreBytes(reader.Value),
+            ValueStart = copiesValue ? StoreBytes(reader.Value) : NotCopied,
             ValueLength = reader.Value.Length,
             Score = reader.Score,
             ExpiryMs = reader.ExpiryMs,
@@ -415,6 +427,8 @@ public ref struct ElementTable
     private readonly void Write(ByteWriter to, in Element element, bool hasExpiries)
     {
         ReadOnlySpan<byte> name = Bytes(element.NameStart, element.NameLength);
+        if (element.ValueStart == NotCopied)
+            _large!.Elements.CheckMemory((long)to.Length + element.ValueLength);
         if (_kind == RowKind.SortedSet)
             ElementWriter.WriteScoredMember(to, element.Score, name);
         else
@@ -422,10 +436,15 @@ public ref struct ElementTable
         if (element.ExpiryMs != 0 && !hasExpiries)
             ElementWriter.WriteMarkedExpiry(to, PackedElement.FieldMark, element.ExpiryMs);
         if (_kind == RowKind.Hash)
-            ElementWriter.WriteBytes(to, Bytes(element.ValueStart, element.ValueLength));
+            ElementWriter.WriteBytes(to, ValueOf(element));
         if (hasExpiries)
             ElementWriter.WriteExpiry(to, element.ExpiryMs);
     }
+
+    /// <summary>In a paged hash, a location is an offset, and the value is the end of its element.</summary>
+    private readonly ReadOnlySpan<byte> ValueOf(scoped in Element element) => element.ValueStart == NotCopied
+        ? _large!.Elements.BytesFrom(element.OldLocation)[..element.OldLength][^element.ValueLength..]
+        : Bytes(element.ValueStart, element.ValueLength);
 
     private readonly ref Element MarkChanged(int slot)
     {

@@ -52,6 +52,21 @@ public static class Expirations
         : EarliestOf(new ElementReader(RowKind.Hash, hash, wallMs: 0));
 
     /// <summary>
+    /// The time by which all fields have expired, or <see cref="long.MaxValue"/>. The header of an indexed hash is
+    /// enough.
+    /// </summary>
+    public static long LatestFieldMs(ReadOnlySpan<byte> hash)
+    {
+        if (HashHeader.Read(hash) is { IsIndexed: true } header)
+            return header.Deadlines == header.Fields ? header.LatestMs : long.MaxValue;
+        long latest = 0;
+        var fields = new ElementReader(RowKind.Hash, hash, wallMs: 0);
+        while (latest < long.MaxValue && fields.MoveNext())
+            latest = Math.Max(latest, fields.ExpiryMs == 0 ? long.MaxValue : fields.ExpiryMs);
+        return latest;
+    }
+
+    /// <summary>
     /// The next time at which a field of a loaded row expires, or <see cref="long.MaxValue"/>. It may throw a page
     /// fault.
     /// </summary>

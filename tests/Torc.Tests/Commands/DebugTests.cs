@@ -76,7 +76,8 @@ public sealed class DebugTests
         {
             node.Call("SET", $"k{key}", "hello").ShouldBe("+OK");
             node.Call("DEBUG", "OBJECT", $"k{key}").ShouldMatch(
-                @"^\+Value at:0x[0-9a-f]+ refcount:1 encoding:embstr serializedlength:5 lru:\d+ lru_seconds_idle:0$");
+                @"^\+Value at:0x[0-9a-f]+ refcount:1 encoding:embstr serializedlength:5 lru:\d+ lru_seconds_idle:0 "
+                + "torc_form:packed$");
         }
         node.Call("DEBUG", "OBJECT", "none").ShouldBe("-ERR no such key");
     }

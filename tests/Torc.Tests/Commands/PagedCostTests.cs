@@ -135,8 +135,10 @@ public sealed class PagedCostTests
 
         CheckCheap("GEOSEARCH places FROMLONLAT 10 50 BYRADIUS 500 km COUNT 3 ANY", "LREM list -2 same", "LLEN list");
         CheckRefused(
-            "LREM list 0 same", "LPOS list same RANK 39000", "ZRANDMEMBER places 7000",
-            "GEOSEARCH places FROMLONLAT 10 50 BYRADIUS 500 km COUNT 3");
+            "LPOS list same COUNT 0", "ZRANDMEMBER places 7000", "GEOSEARCH places FROMLONLAT 10 50 BYRADIUS 500 km");
+        Ask("GEOSEARCH places FROMLONLAT 10 50 BYRADIUS 500 km COUNT 3").ShouldStartWith("*3 ");
+        Ask("LPOS list same RANK 39000").ShouldBe(":38999");
+        Ask("LREM list 0 same").ShouldBe(":39998");
     }
 
     [Theory]

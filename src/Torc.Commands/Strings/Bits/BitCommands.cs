@@ -92,7 +92,7 @@ internal static class BitCommands
         bool isBackwards = context.Arguments.Count > 3 && ArgumentText.Integer(context.Arguments[2]) is < 0 and var start
             && ArgumentText.Integer(context.Arguments[3]) is < 0 and var end && start > end;
         bool isEmpty = !TryRange(context.Arguments, 2, value.Length, out long first, out long last) || isBackwards;
-        context.Reply.Integer(isEmpty ? 0 : BitSpan.Count(value, first, last));
+        context.Reply.Integer(isEmpty ? 0 : BlockCounts.Count(context.Row, value, first, last));
     }
 
     private static bool CheckPosition(Request request, ByteWriter reply)
@@ -120,7 +120,8 @@ internal static class BitCommands
             found = isSet ? -1 : 0;
         else if (TryRange(context.Arguments, 3, value.Length, out long first, out long last))
             // Without an explicit end, the string counts as padded with zeros.
-            found = BitSpan.Find(value, isSet, first, last) is var position and >= 0 ? position : isSet || hasEnd ? -1 : last + 1;
+            found = BlockCounts.Find(context.Row, value, isSet, first, last) is var position and >= 0 ? position
+                : isSet || hasEnd ? -1 : last + 1;
         context.Reply.Integer(found);
     }
 

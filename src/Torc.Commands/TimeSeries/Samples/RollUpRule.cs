@@ -1,4 +1,5 @@
 using Torc.Core.Rows;
+using Torc.Core.Rows.Steps;
 
 namespace Torc.Commands.TimeSeries.Samples;
 
@@ -102,7 +103,9 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
         if (row.FindNonNaN(Math.Max(start, CutoffOf(start)), last) is null)
             return null; // avoids scanning the rest of the series for a value other than NaN
         var query = new SampleQuery(start, long.MaxValue) { Aggregation = aggregation, Count = 1 };
-        return query.Run(row, CutoffOf(start)) is [var bucket] && bucket.Time <= last ? bucket : null;
+        return query.Run(row, CutoffOf(start), CommandProgress.None) is [var bucket] && bucket.Time <= last
+            ? bucket
+            : null;
     }
 
     /// <param name="from">The start of the first affected bucket.</param>

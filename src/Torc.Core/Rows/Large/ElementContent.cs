@@ -31,6 +31,9 @@ internal abstract class ElementContent : LargeContent
 
     public abstract FoundElement Find(int rank);
 
+    /// <summary>Returns the offset of the first element in the page that contains an offset.</summary>
+    public abstract long PageStartOf(long offset);
+
     /// <summary>Converts an element's opaque location to its byte offset in the content.</summary>
     public abstract long OffsetOfLocation(long location);
 

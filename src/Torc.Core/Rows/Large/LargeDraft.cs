@@ -93,6 +93,7 @@ public sealed class LargeDraft(LargeRow row)
                 continue;
             _pending.Add((offset + shift, removed, _added.Count..(_added.Count + added.Length)));
             _added.AddRange(added);
+            row.AddToTrail(offset + shift, removed, added.Length);
             MergeIntoRuns(offset + shift, removed, added, ref next, ref gained);
             shift += added.Length - removed;
         }
@@ -119,6 +120,9 @@ public sealed class LargeDraft(LargeRow row)
         _undoPaged = null;
         while (_undoLog.TryPop(out (long Offset, long Added, Range Removed) undo))
             row.Content.Replace(undo.Offset, undo.Added, CollectionsMarshal.AsSpan(_removed)[undo.Removed]);
+        foreach (ref readonly Run run in CollectionsMarshal.AsSpan(_runs))
+            row.AddToTrail(run.Offset, run.AddedCount, run.Removed);
+        _runs.Clear();
         if (_firstSummary is not null)
             row.FinishEdit(_firstSummary);
     }
@@ -174,7 +178,12 @@ public sealed class LargeDraft(LargeRow row)
             patch.Splice(offset - patch.NetBytesAdded, removed).Write(CollectionsMarshal.AsSpan(_added)[range]);
         patch.Header().Write(LargeRow.HeaderIn(_summary));
         _undoPaged ??= paged.BeginDraft();
-        Check.That(paged.TryApply(new ValuePatch(bytes.Written)));
+        PatchPosition position = default;
+        do
+        {
+            paged.LimitDraft();
+        }
+        while (!position.TryApply(paged, new ValuePatch(bytes.Written)));
     }
 
     private void SaveForUndo(long offset, int removed, int added)

@@ -341,6 +341,13 @@ internal sealed class LargeElements : ElementContent
 
     public override ReadOnlySpan<byte> BytesFrom(long offset) => _tree.BytesFrom((int)offset);
 
+    public override long PageStartOf(long offset)
+    {
+        int inPage = (int)offset;
+        _tree.AtOffset(ref inPage);
+        return offset - inPage;
+    }
+
     /// <summary>Returns the length of the leading elements that fill one new page.</summary>
     private int FirstPageLength(ReadOnlySpan<byte> packed)
     {

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Steps;
 using Torc.Core.Rows.Streams;
 using Torc.Core.Rows.Trees;
 
@@ -35,6 +36,7 @@ public sealed class LargeRow : LargeValue
     private LargeEdit? _edit;
     private ByteWriter? _entry; // scratch buffer for the next journal entry
     private ChunkManifest? _manifest;
+    private SpliceTrail? _trail;
     private byte[] _summary; // never modified in place, because older views may still refer to it
 
     private LargeRow(byte[] summary, LargeContent content) => (_summary, Content) = (summary, content);
@@ -51,6 +53,9 @@ public sealed class LargeRow : LargeValue
 
     /// <summary>Records every difference while a cached copy of this row is being kept up to date.</summary>
     public DifferenceLog? DifferenceLog { get; set; }
+
+    /// <summary>Set while a handler that may pause is running on the row.</summary>
+    public StepAccess Steps { get; set; }
 
     /// <summary>
     /// Whether the content can be read. An unloaded row still accepts differences, patches and TTL changes.
@@ -497,6 +502,8 @@ public sealed class LargeRow : LargeValue
     /// <summary>Applies a difference to the row.</summary>
     public void Apply(ReadOnlySpan<byte> difference)
     {
+        if (_trail is not null)
+            AddToTrail(difference);
         if (Journal is not null)
         {
             WriteForJournal(difference, _entry ??= new ByteWriter());
@@ -509,6 +516,23 @@ public sealed class LargeRow : LargeValue
         if (DifferenceLog?.TryAppend(difference) == false)
             DifferenceLog = null;
         ApplyUnrecorded(difference);
+    }
+
+    /// <summary>Starts or continues to record the content's changes, and returns the latest one.</summary>
+    internal SpliceTrail.Link FollowSplices() => (_trail ??= new SpliceTrail()).Follow();
+
+    /// <summary>Reports a change of the content to the commands that are paused on the row.</summary>
+    internal void AddToTrail(long offset, long removed, long added)
+    {
+        if (removed + added > 0 && _trail?.TryAdd(offset, removed, added) == false)
+            _trail = null;
+    }
+
+    private void AddToTrail(ReadOnlySpan<byte> difference)
+    {
+        var pieces = new DifferenceReader(difference, _summary);
+        for (long moved = 0; pieces.MoveNext(Content.Length); moved += pieces.Added.Length - pieces.Removed)
+            AddToTrail(pieces.Offset + moved, pieces.Removed, pieces.Added.Length);
     }
 
     /// <summary>Converts a difference to a journal entry.</summary>

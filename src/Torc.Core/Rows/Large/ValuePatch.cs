@@ -32,6 +32,8 @@ public ref struct ValuePatch
 
     internal ReadOnlySpan<byte> Added { get; private set; }
 
+    internal readonly int UnreadBytes => _splices.Length;
+
     /// <summary>Returns the length of a value's header.</summary>
     public static int HeaderBytesOf(RowKind kind, ReadOnlySpan<byte> value) =>
         kind is RowKind.String or RowKind.Json ? 0 : kind == RowKind.Stream ? new StreamHeader(value).EncodedLength : new ElementReader(kind, value, 0).NextOffset;
@@ -58,6 +60,25 @@ public ref struct ValuePatch
             copied = (int)(splices.Offset + splices.Removed);
         }
         to.Write(content[copied..]);
+    }
+
+    internal readonly bool HasSplicesAbove(int count)
+    {
+        const int SpliceBytesMin = 3 * sizeof(uint);
+        if (_splices.Length / SpliceBytesMin <= count)
+            return false;
+        for (ValuePatch rest = this; count >= 0 && rest.MoveNext();)
+            count--;
+        return count < 0;
+    }
+
+    /// <summary>Skips splices, by the difference between two values of <see cref="UnreadBytes"/>.</summary>
+    internal bool TrySkip(int bytes)
+    {
+        if (bytes > _splices.Length)
+            return false;
+        _splices = _splices[bytes..];
+        return true;
     }
 
     internal bool MoveNext()

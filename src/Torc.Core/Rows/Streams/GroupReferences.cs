@@ -1,3 +1,5 @@
+using Torc.Core.Rows.Steps;
+
 namespace Torc.Core.Rows.Streams;
 
 /// <summary>How deleting an entry treats the consumer groups that still refer to it.</summary>
@@ -32,7 +34,10 @@ public sealed class GroupReferences : IDisposable
     }
 
     /// <summary>Whether a group has lost a pending entry.</summary>
-    public bool IsChanged { get; private set; }
+    public bool IsChanged => RemovedCount > 0;
+
+    /// <summary>The number of pending entries that the groups have lost.</summary>
+    internal long RemovedCount { get; private set; }
 
     /// <summary>
     /// The greatest ID that may be deleted. With ACKED, some group has not yet read the later entries.
@@ -68,6 +73,13 @@ public sealed class GroupReferences : IDisposable
 
     public void Dispose() => _groups.ForEach(static named => named.Group.Dispose());
 
+    /// <inheritdoc cref="PendingBlocks.Encode"/>
+    internal void EncodePendingBlocks(CommandProgress progress)
+    {
+        foreach ((_, StreamGroup group) in _groups)
+            group.Indexed.Blocks.Encode(progress);
+    }
+
     /// <summary>
     /// Returns the lowest ID, from the given one on, that a group refers to. The entries in between can be deleted
     /// without <see cref="PrepareDeletion"/>.
@@ -86,7 +98,7 @@ public sealed class GroupReferences : IDisposable
     private bool RemovePending(StreamGroup group, StreamId id)
     {
         bool wasPending = group.RemovePending(id);
-        IsChanged |= wasPending;
+        RemovedCount += wasPending ? 1 : 0;
         return wasPending;
     }
 }

@@ -58,14 +58,15 @@ internal sealed class IndexedPending(List<StreamConsumer> consumers)
         return EntryOf(replaced);
     }
 
-    /// <summary>Removes an entry and returns it.</summary>
+    /// <summary>Removes an entry and returns it. After a page fault, the call can be repeated.</summary>
     public PendingEntry? Remove(StreamId id)
     {
-        if (Blocks.Remove(new PendingKey(PendingKey.ById, id)) is not { } record)
+        if (Blocks.Find(new PendingKey(PendingKey.ById, id)) is not { } record)
             return null;
+        Blocks.Remove(record.TimeKey);
         if (record.Owner != PendingRecord.NoOwner)
             Blocks.Remove(record.OwnerKey);
-        Blocks.Remove(record.TimeKey);
+        Blocks.Remove(record.Key);
         return EntryOf(record);
     }
 

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Steps;
 
 namespace Torc.Core.Rows.Streams;
 
@@ -18,11 +19,15 @@ internal sealed class PendingBlocks
     /// <summary>The typical packed size of a record.</summary>
     private const int RecordBytes = 6;
 
+    /// <summary>Encoding a record takes about as long as searching this many bytes.</summary>
+    private const int RecordCostBytes = 32;
+
     private readonly List<Run> _runs = []; // in key order
     private readonly Stack<Run> _spare = new();
     private BlockContent? _content;
     private long _start, _end;
     private int _sweepAtRuns = KeptRunsMax;
+    private int _encodedRuns;
 
     /// <summary>The length of the stored blocks, without this command's changes.</summary>
     public long StoredLength => _end - _start;
@@ -94,17 +99,21 @@ internal sealed class PendingBlocks
         return null;
     }
 
-    /// <summary>Removes a record and returns it.</summary>
+    /// <summary>Removes a record and returns it. It removes nothing if it throws a page fault.</summary>
     public PendingRecord? Remove(PendingKey key)
     {
         Run run = RunOf(key, out _);
         if (!run.TryFind(key, out int index))
             return null;
+        run.IsChanged = true;
+        int position = 0;
+        Run? previous = run.Records.Count - 1 <= SparseRecords && run.Low != default
+            ? RunOf(run.Low.Previous, out position)
+            : null;
         PendingRecord removed = run.Records[index];
         run.Records.RemoveAt(index);
-        run.IsChanged = true;
-        if (run.Records.Count <= SparseRecords && run.Low != default)
-            MergeIntoPrevious(run);
+        if (previous is not null)
+            MergeInto(previous, position, run);
         return removed;
     }
 
@@ -130,6 +139,24 @@ internal sealed class PendingBlocks
         return StoredLength + patch.NetBytesAdded - before;
     }
 
+    /// <summary>
+    /// Does the expensive part of <see cref="WritePatch"/> in steps. The records must not change afterward.
+    /// </summary>
+    public void Encode(CommandProgress progress)
+    {
+        for (; _encodedRuns < _runs.Count; _encodedRuns++)
+        {
+            Run run = _runs[_encodedRuns];
+            if (!run.IsChanged || run.Splices is not null)
+                continue;
+            using var splices = new ByteWriter();
+            var patch = new PatchWriter(splices);
+            WriteRun(ref patch, run, offset: 0);
+            run.Splices = patch.Header().Written.ToArray();
+            progress.Advance(run.Records.Count * RecordCostBytes);
+        }
+    }
+
     /// <summary>Replaces only the bytes of a block that differ, so one changed record makes a small edit.</summary>
     private static void WriteDifference(
         ref PatchWriter patch, long offset, scoped ReadOnlySpan<byte> before, scoped ReadOnlySpan<byte> after)
@@ -146,6 +173,12 @@ internal sealed class PendingBlocks
 
     private void WriteRun(ref PatchWriter patch, Run run, long offset)
     {
+        if (run.Splices is not null)
+        {
+            for (var splice = new ValuePatch(run.Splices); splice.MoveNext();)
+                patch.Splice(offset + splice.Offset, splice.Removed).Write(splice.Added);
+            return;
+        }
         long stored = run.End - run.Start;
         if (run.Records.Count > 0 && stored == 0)
         {
@@ -176,9 +209,8 @@ internal sealed class PendingBlocks
     }
 
     /// <summary>Keeps the entries that stay pending after their neighbors have left from each taking a block.</summary>
-    private void MergeIntoPrevious(Run run)
+    private void MergeInto(Run previous, int position, Run run)
     {
-        Run previous = RunOf(run.Low.Previous, out int position);
         if (run.Records.Count > 0 && previous.Records.Count + run.Records.Count > MergedRecordsMax)
             return;
         previous.Records.AddRange(run.Records);
@@ -280,6 +312,7 @@ internal sealed class PendingBlocks
         _runs.Clear();
         _runs.Capacity = Math.Min(_runs.Capacity, 2 * KeptRunsMax);
         _sweepAtRuns = KeptRunsMax;
+        _encodedRuns = 0;
     }
 
     private Run NewRun(long start, long end, PendingKey low, PendingKey next)
@@ -290,6 +323,7 @@ internal sealed class PendingBlocks
         run.Low = low;
         run.Next = next;
         run.IsChanged = false;
+        run.Splices = null;
         run.Records.Clear();
         return run;
     }
@@ -318,6 +352,9 @@ internal sealed class PendingBlocks
         public PendingKey Next { get; set; }
 
         public bool IsChanged { get; set; }
+
+        /// <summary>The run's changes as a patch whose offsets start at the run, once they are encoded.</summary>
+        public byte[]? Splices { get; set; }
 
         public bool TryFind(PendingKey key, out int index)
         {

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Steps;
 
 namespace Torc.Core.Rows.Streams;
 
@@ -18,11 +19,8 @@ public readonly record struct StreamTrim(long? CountMax, StreamId MinId, bool By
 /// </summary>
 public ref struct StreamEdit
 {
-    /// <summary>A run of adjacent entries to remove from a block, or a run of whole blocks.</summary>
-    private readonly record struct Gap(long Block, long Start, long End, int Entries)
-    {
-        public bool IsWholeBlocks => Start == Block;
-    }
+    /// <summary>Visiting an entry takes about as long as searching this many bytes.</summary>
+    private const int EntryCostBytes = 64;
 
     private readonly StreamBlocks _blocks;
     private readonly ReadOnlySpan<byte> _groups;
@@ -59,7 +57,7 @@ public ref struct StreamEdit
     /// only acknowledged entries). They replace all stored groups if they have changed, so this cannot be combined with
     /// <see cref="SetGroup"/>.
     /// </summary>
-    public GroupReferences? References { readonly get; init; }
+    public GroupReferences? References { readonly get; set; }
 
     /// <summary>If set, replaces the stream's records for idempotent XADD (<see cref="StreamProducers"/>).</summary>
     public ByteWriter? Producers { readonly get; init; }
@@ -83,8 +81,6 @@ public ref struct StreamEdit
     public int Trim(in StreamTrim trim)
     {
         int before = Count;
-        if (References is not null)
-            return TrimEachEntry(trim, References);
         (_firstKeptBlock, int removed) = MeasureWholeLeaves(trim, StreamId.Max, before, visited: 0);
         Count -= removed;
         while (Count > (trim.CountMax ?? 0) && (_firstKeptBlock < _blocks.Length || _added is not null))
@@ -106,6 +102,23 @@ public ref struct StreamEdit
                 TrimWithin(block, trim);
             break;
         }
+        return before - Count;
+    }
+
+    /// <summary>
+    /// Like <see cref="Trim(in StreamTrim)"/>, with DELREF or ACKED, in steps. It sets <see cref="References"/>, which
+    /// the progress owns.
+    /// </summary>
+    public int Trim(in StreamTrim trim, scoped in StreamView stream, ReferencePolicy policy, CommandProgress progress)
+    {
+        TrimProgress state = progress.Resume<TrimProgress>();
+        References = state.References ??= new GroupReferences(stream, policy);
+        state.DropUnsavedGaps();
+        _gaps = state.Gaps;
+        int before = Count;
+        Count -= state.Removed;
+        TrimEachEntry(trim, state, before, progress);
+        References.EncodePendingBlocks(progress);
         return before - Count;
     }
 
@@ -209,28 +222,26 @@ public ref struct StreamEdit
 
     /// <summary>
     /// Trims with DELREF or ACKED. As in Redis, the last block that it visits is the first one that
-    /// <see cref="Trim"/> could not remove completely, even if entries had to be skipped.
+    /// <see cref="Trim(in StreamTrim)"/> could not remove completely, even if entries had to be skipped.
     /// </summary>
-    private int TrimEachEntry(in StreamTrim trim, GroupReferences references)
+    private void TrimEachEntry(in StreamTrim trim, TrimProgress state, int before, CommandProgress progress)
     {
-        _gaps = [];
-        bool continues = true;
-        int before = Count, visited = 0;
+        GroupReferences references = state.References!;
         StreamId referenced = StreamId.Zero;
-        for (long start = 0; continues && (start < _blocks.Length || _added is not null);)
+        while (state.Start < _blocks.Length || _added is not null)
         {
+            long start = state.Start;
             StreamBlock block = start < _blocks.Length ? _blocks.At(start) : default;
             if (block.FirstId > referenced && Count > trim.CountMax.GetValueOrDefault())
             {
                 // The leaves up to the next referenced entry are removed without being read.
                 referenced = references.FindReferencedId(block.FirstId);
-                (long end, int entriesToEnd) = MeasureWholeLeaves(trim, referenced, before, visited);
+                (long end, int entriesToEnd) = MeasureWholeLeaves(trim, referenced, before, state.Visited);
                 if (end > start)
                 {
-                    _gaps.Add(new Gap(start, start, end, entriesToEnd - visited));
-                    Count -= entriesToEnd - visited;
-                    visited = entriesToEnd;
-                    start = end;
+                    state.Gaps.Add(new Gap(start, start, end, entriesToEnd - state.Visited));
+                    Count -= entriesToEnd - state.Visited;
+                    state.Save(end, entriesToEnd, before - Count);
                     continue;
                 }
             }
@@ -238,28 +249,40 @@ public ref struct StreamEdit
             int count = block.Count + (hasAdded ? 1 : 0);
             bool isOverLimit = trim.RemovedMax > 0 && before - Count + count > trim.RemovedMax;
             if (isOverLimit || block.FirstId > references.LastDeletableId)
-                break;
-            continues = !hasAdded && (trim.CountMax is { } max ? Count - count >= max : LastOf(block) < trim.MinId);
-            var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
-            while (entries.MoveNext() && IsExcess(entries.Id, trim))
-            {
-                if (!references.PrepareDeletion(entries.Id))
-                    continue;
-                if (_gaps is [.., Gap last] && last.End == entries.Start)
-                    _gaps[^1] = last with { End = entries.End, Entries = last.Entries + 1 };
-                else
-                    _gaps.Add(new Gap(block.Start, entries.Start, entries.End, 1));
-                Count--;
-            }
+                return;
+            bool continues = !hasAdded
+                && (trim.CountMax is { } max ? Count - count >= max : LastOf(block) < trim.MinId);
+            long unreferenced = references.RemovedCount;
+            TrimEntriesOf(block, trim, references);
             if (hasAdded && IsExcess(LastId, trim) && references.PrepareDeletion(LastId))
             {
                 _added = null;
                 Count--;
             }
-            visited += block.Count;
-            start = block.End;
+            if (!continues)
+                return;
+            state.Save(block.End, state.Visited + block.Count, before - Count);
+            unreferenced = references.RemovedCount - unreferenced;
+            progress.Advance((block.Count * EntryCostBytes) + (unreferenced * StreamGroup.RemovalCostBytes));
         }
-        return before - Count;
+    }
+
+    private void TrimEntriesOf(scoped in StreamBlock block, in StreamTrim trim, GroupReferences references)
+    {
+        var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
+        while (entries.MoveNext() && IsExcess(entries.Id, trim))
+        {
+            if (!references.PrepareDeletion(entries.Id))
+                continue;
+            if (_gaps is [.., Gap last] && last.End == entries.Start)
+                _gaps[^1] = last with { End = entries.End, Entries = last.Entries + 1 };
+            else
+                _gaps!.Add(new Gap(block.Start, entries.Start, entries.End, 1));
+            Count--;
+        }
+        if (block.Start < _lastBlock && _gaps is [.., Gap all] && all.Block == block.Start
+            && all.Entries == block.Count)
+            _gaps[^1] = new Gap(block.Start, block.Start, block.End, block.Count);
     }
 
     private readonly bool IsExcess(StreamId id, in StreamTrim trim) =>

@@ -91,6 +91,9 @@ public sealed class StreamGroup : IDisposable
 {
     public const long EntriesReadUnknown = -1;
 
+    /// <summary>Removing a pending entry takes about as long as searching this many bytes.</summary>
+    internal const int RemovalCostBytes = 512;
+
     private const int KeptConsumersMax = 4_096;
     private const int KeptBytesMax = 64 * 1024;
 
@@ -196,20 +199,22 @@ public sealed class StreamGroup : IDisposable
         return _consumers.Count - 1;
     }
 
-    /// <summary>Removes a consumer and its pending entries.</summary>
-    public void RemoveConsumer(int consumer)
+    /// <summary>Removes a consumer. Its pending entries must have been removed.</summary>
+    internal void RemoveConsumer(int consumer)
     {
-        if (Consumers[consumer].Pending == PendingCount)
-        {
-            Inline.Clear();
-            Indexed.Blocks.Clear();
-            PendingCount = 0;
-        }
-        foreach (PendingEntry entry in PendingFrom(StreamId.Zero, consumer))
-            RemovePending(entry.Id);
+        Check.That(Consumers[consumer].Pending == 0);
         foreach (ref PendingEntry entry in Inline.Slots)
             entry.Consumer -= entry.Consumer > consumer ? 1 : 0;
         _consumers.RemoveAt(consumer);
+    }
+
+    /// <summary>Removes all pending entries without reading them. They must belong to one consumer.</summary>
+    internal void ClearPending(int consumer)
+    {
+        Inline.Clear();
+        Indexed.Blocks.Clear();
+        PendingCount = 0;
+        Consumers[consumer].Pending = 0;
     }
 
     /// <summary>Returns the indexes of the consumers, sorted by name.</summary>

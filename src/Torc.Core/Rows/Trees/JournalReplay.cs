@@ -32,6 +32,7 @@ public sealed class JournalReplay
 
     private readonly List<byte> _buffer = []; // the start of the backlog
     private readonly List<byte> _header = [];
+    private PatchPosition _position; // within the first change of the backlog
 
     internal JournalReplay(RowKind kind, ChunkManifest manifest, NodeCache cache, INodeSource source)
     {
@@ -39,11 +40,15 @@ public sealed class JournalReplay
         Source = source;
         BacklogBytes = manifest.JournalBytes - manifest.SkippedJournalBytes;
         _header.AddRange(manifest.Header);
+        _position = PatchPosition.Decode(manifest.Header);
     }
 
     public PagedValue Value { get; }
 
     public long BacklogBytes { get; private set; }
+
+    /// <summary>Whether a long change has been applied only in part.</summary>
+    public bool IsWithinChange => !_position.IsAtStart;
 
     /// <summary>A change has failed halfway, so the trees must be reopened (<see cref="LargeRow.Reopen"/>).</summary>
     public bool IsBroken => Value.IsBroken;
@@ -57,7 +62,7 @@ public sealed class JournalReplay
 
     /// <summary>Starts a checkpoint of the changes that the value has so far.</summary>
     public (INodeSequence Nodes, byte[] Header, long JournalBytes) Freeze(ChunkManifest journal) =>
-        (Value.Freeze(), [.. _header], journal.JournalBytes - BacklogBytes);
+        (Value.Freeze(), _position.IsAtStart ? [.. _header] : _position.Encode(), journal.JournalBytes - BacklogBytes);
 
     /// <summary>Applies a new entry of the journal, or returns false if it has joined the backlog.</summary>
     internal bool TryApply(ReadOnlySpan<byte> entry, bool isLoaded)
@@ -129,7 +134,7 @@ public sealed class JournalReplay
     private bool TryApplyEntry(ReadOnlySpan<byte> entry)
     {
         var patch = new ValuePatch(entry[sizeof(int)..]);
-        if (!Value.TryApply(patch))
+        if (!_position.TryApply(Value, patch))
             return false;
         _header.Clear();
         _header.AddRange(patch.Header);

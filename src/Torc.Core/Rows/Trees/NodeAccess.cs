@@ -16,6 +16,9 @@ public readonly record struct NodeAccess(
     /// </summary>
     public bool WaitsForRoom { get; init; }
 
+    /// <summary>Whether this is a step of a long command, whose leaves should not displace the others.</summary>
+    public bool IsScan { get; init; }
+
     /// <summary>The memory that an earlier attempt lacked. This attempt asks for it before it does any work.</summary>
     public long WantedBytes { get; init; }
 

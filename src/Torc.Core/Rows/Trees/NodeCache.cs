@@ -68,6 +68,9 @@ public sealed class NodeCache(TreeShape shape)
     /// <summary>The most memory that one command may use for its reply, or for the nodes that it changes.</summary>
     public long CommandBytesMax { get; set; } = long.MaxValue;
 
+    /// <summary>A patch with more splices is applied in parts (<see cref="PatchPosition"/>).</summary>
+    public int PatchSplicesMax { get; set; } = int.MaxValue;
+
     /// <summary>Leaves that were found in memory.</summary>
     public long Hits { get; internal set; }
 
@@ -103,7 +106,6 @@ public sealed class NodeCache(TreeShape shape)
     {
         Epoch++;
         _epochEvictedBytes = 0;
-        _scanned.Clear();
         _buffers.EndEpoch();
         _branches.EndEpoch();
     }
@@ -151,6 +153,16 @@ public sealed class NodeCache(TreeShape shape)
     }
 
     internal TreeNode? Find(ChunkId id) => _byId.GetValueOrDefault(id);
+
+    /// <summary>
+    /// Called when a leaf is visited. A scan that takes many turns evicts its own leaves once the cache is nearly full.
+    /// </summary>
+    internal void OnVisited(TreeNode leaf)
+    {
+        if (Access.IsScan && leaf is { IsReferenced: false, IsDirty: false }
+            && Bytes > BytesMax - (BytesMax / ScanShareDivisor))
+            NoteScanned(leaf);
+    }
 
     /// <summary>Decodes and caches a stored node. Its first byte is 0 for a leaf.</summary>
     /// <param name="isConsecutive">Whether the node is next to the leaf that was read last.</param>
@@ -269,10 +281,16 @@ public sealed class NodeCache(TreeShape shape)
     /// </summary>
     private void NoteRead(TreeNode node)
     {
-        if (node.Level > 0 || _epochEvictedBytes <= Math.Min(BytesMax / ScanShareDivisor, ScanBytesMax))
+        if (node.Level == 0 && _epochEvictedBytes > Math.Min(BytesMax / ScanShareDivisor, ScanBytesMax))
+            NoteScanned(node);
+    }
+
+    private void NoteScanned(TreeNode leaf)
+    {
+        if (_scanned.Contains(leaf))
             return;
-        _scanned.Enqueue(node);
-        if (_scanned.Count > ScannedLeavesKept && _scanned.Dequeue() is { IsEvictable: true } old && old != node)
+        _scanned.Enqueue(leaf);
+        if (_scanned.Count > ScannedLeavesKept && _scanned.Dequeue() is { IsEvictable: true } old)
             Evict(old);
     }
 
@@ -295,7 +313,7 @@ public sealed class NodeCache(TreeShape shape)
         }
     }
 
-    private void Evict(TreeNode node)
+    internal void Evict(TreeNode node)
     {
         Untrack(node);
         _byId.Remove(node.Id);

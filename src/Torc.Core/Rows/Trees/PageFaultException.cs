@@ -1,4 +1,5 @@
 using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Steps;
 
 namespace Torc.Core.Rows.Trees;
 
@@ -23,6 +24,9 @@ public enum PageFault
 
     /// <summary>The command needs much memory, and the process has to make room for it first.</summary>
     NoRoom,
+
+    /// <summary>The command has used up its step, and continues after the shard's other work.</summary>
+    Yield,
 }
 
 /// <summary>
@@ -41,8 +45,11 @@ public sealed class PageFaultException(PageFault fault, params ChunkId[] nodes) 
     /// <summary>The memory that a command with <see cref="PageFault.NoRoom"/> is waiting for.</summary>
     public long WantedBytes { get; init; }
 
+    /// <summary>The progress from which the request resumes, if its handler keeps any.</summary>
+    public RequestSteps? Steps { get; set; }
+
     /// <summary>Whether the command can run again later. Otherwise it has failed.</summary>
-    public bool IsTemporary => fault is PageFault.Cold or PageFault.Missing or PageFault.NoRoom;
+    public bool IsTemporary => fault is PageFault.Cold or PageFault.Missing or PageFault.NoRoom or PageFault.Yield;
 }
 
 /// <summary>The stored nodes of one key.</summary>

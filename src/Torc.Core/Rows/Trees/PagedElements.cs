@@ -47,7 +47,7 @@ internal sealed class PagedElements : PagedValue
             while (IsIndexed && added.MoveNext(RowKind.SortedSet, patch.Added))
                 Index(added.Name(patch.Added), patch.Added[added.Start..added.End]);
         }
-        if (Main.Count != LargeRow.CountOf(Main.Layout.Kind, patch.Header))
+        if (!patch.Header.IsEmpty && Main.Count != LargeRow.CountOf(Main.Layout.Kind, patch.Header))
             throw new PageFaultException(PageFault.Damaged);
     }
 

@@ -77,6 +77,21 @@ internal sealed class PagedStream : PagedValue
         });
     }
 
+    /// <summary>A part must end with whole blocks, and leave the groups to the last part.</summary>
+    internal override bool CanEndPart(ValuePatch part, long end, long next, ReadOnlySpan<byte> header)
+    {
+        if (next >= Main.Length || BlockAround(next).Start < end
+            || next + GainedBy(part) > new StreamHeader(header).BlocksLength)
+            return false;
+        Prepare(part);
+        ReadOnlySpan<byte> blocks = _added.Written[_regions[^1].Added];
+        PackedElement block = default;
+        while (Main.Layout.MoveNext(ref block, blocks))
+        {
+        }
+        return block.End == blocks.Length;
+    }
+
     /// <summary>A block takes up to three splices, and a command often changes neighboring blocks.</summary>
     private protected override long EstimateChangedLeaves(LargeEdit edit)
     {
@@ -96,7 +111,9 @@ internal sealed class PagedStream : PagedValue
         _regions.Clear();
         _added.ClearAndTrim(KeptBytesMax);
         _groups!.DiscardSplices();
-        long blocksLength = new StreamHeader(patch.Header).BlocksLength, copied = 0, gained = 0;
+        long blocksLength =
+            patch.Header.IsEmpty ? Main.Length + GainedBy(patch) : new StreamHeader(patch.Header).BlocksLength;
+        long copied = 0, gained = 0;
         bool keepsBoundary = KeepsBoundary(patch, blocksLength);
         for (ValuePatch splices = patch; splices.MoveNext(); gained += splices.Added.Length - splices.Removed)
         {
@@ -135,6 +152,14 @@ internal sealed class PagedStream : PagedValue
         }
         _groups.Commit();
         _hasChangedGroups = true;
+    }
+
+    private static long GainedBy(ValuePatch splices)
+    {
+        long gained = 0;
+        while (splices.MoveNext())
+            gained += splices.Added.Length - splices.Removed;
+        return gained;
     }
 
     /// <summary>

@@ -13,6 +13,7 @@ public abstract class PagedValue
     private const int ElementsMax = 2_000_000_000;
 
     private long? _dirtyBeforeDraft;
+    private long _heldBeforeDraft;
 
     private protected PagedValue(RowKind kind, TreeRoots roots, NodeCache cache, INodeSource source)
     {
@@ -58,6 +59,8 @@ public abstract class PagedValue
     internal int OptionalChangesMax => IsDraftLarge ? 0
         : (int)Math.Clamp(Cache.CommandBytesMax / 8 / Main.Layout.LeafBytesMax(Cache.Shape), 1, int.MaxValue);
 
+    private bool AppliesInParts => Cache.PatchSplicesMax < int.MaxValue;
+
     private long DraftBytes => DirtyBytes - (_dirtyBeforeDraft ?? DirtyBytes);
 
     public static bool Supports(RowKind kind) => kind
@@ -65,13 +68,14 @@ public abstract class PagedValue
         or RowKind.JsonFragments;
 
     /// <summary>
-    /// Whether an edit's new nodes, and those of the draft so far, each fit the limit for one command.
+    /// Whether an edit fits the value. Its new nodes must also fit the limit for one command, unless it can be applied
+    /// in parts.
     /// </summary>
     public bool HasRoomFor(LargeEdit edit)
     {
-        long leaves = EstimateChangedLeaves(edit);
+        long leaves = AppliesInParts ? 0 : EstimateChangedLeaves(edit);
         long bytes = Math.Min(leaves * Main.Layout.LeafBytesMax(Cache.Shape), Main.Length + Side.Length);
-        return Math.Max(bytes, DraftBytes) <= Cache.CommandBytesMax && !WouldOverflow(edit);
+        return bytes <= Cache.CommandBytesMax && !WouldOverflow(edit);
     }
 
     internal static PagedValue Open(RowKind kind, TreeRoots roots, NodeCache cache, INodeSource source) =>
@@ -96,11 +100,25 @@ public abstract class PagedValue
         return true;
     }
 
+    /// <summary>Whether a part of a patch can be applied without the rest (<see cref="PatchPosition"/>).</summary>
+    /// <param name="part">The part, which has no header.</param>
+    /// <param name="end">The offset at which its last splice ends.</param>
+    /// <param name="next">The offset of the next splice.</param>
+    /// <param name="header">The header of the whole patch.</param>
+    internal virtual bool CanEndPart(ValuePatch part, long end, long next, ReadOnlySpan<byte> header) => true;
+
+    /// <summary>Throws if a draft exceeds the limit for one command.</summary>
+    internal void LimitDraft()
+    {
+        if ((AppliesInParts ? HeldBytes - _heldBeforeDraft : DraftBytes) > Cache.CommandBytesMax)
+            throw new PageFaultException(PageFault.TooLarge);
+    }
+
     /// <summary>Freezes the trees as they are. Later changes copy the nodes that they touch.</summary>
     internal virtual TreeSnapshot Freeze()
     {
         Check.That(!Nodes.IsDraft && FrozenBytes == 0);
-        Nodes.Generation++;
+        Nodes.FrozenGeneration = Nodes.Generation++;
         FrozenBytes = Nodes.HeldBytes;
         Nodes.HeldBytes = 0;
         Nodes.DirtyBytes = 0;
@@ -111,19 +129,17 @@ public abstract class PagedValue
     internal virtual Action BeginDraft()
     {
         ((NodeRef, int) main, (NodeRef, int) side) = (Main.State, Side.State);
-        long heldBytes = HeldBytes;
+        _heldBeforeDraft = HeldBytes;
         _dirtyBeforeDraft = DirtyBytes;
-        Nodes.Generation++;
-        Nodes.IsDraft = true;
+        Nodes.BeginDraft();
         return () =>
         {
             Main.State = main;
             Side.State = side;
             Nodes.DirtyBytes = _dirtyBeforeDraft.Value;
-            Nodes.HeldBytes = heldBytes;
+            Nodes.HeldBytes = _heldBeforeDraft;
             _dirtyBeforeDraft = null;
-            Nodes.Generation--;
-            Nodes.IsDraft = false;
+            Nodes.EndDraft();
             IsBroken = false;
         };
     }

@@ -48,6 +48,8 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
         return leaf.Packed[(int)(offset - leaf.Offset)..];
     }
 
+    public override long PageStartOf(long offset) => main.AtOffset(offset).Offset;
+
     /// <summary>The elements from a rank to the end of its leaf.</summary>
     public ReadOnlySpan<byte> FromRank(int rank)
     {

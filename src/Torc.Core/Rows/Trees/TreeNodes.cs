@@ -15,12 +15,16 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
     private const int EditsMax = 48;
     private const int ScratchBytesMax = 64 << 10;
 
+    private readonly List<TreeNode> _draftLeaves = []; // those that the cache tracks
     private TreeNode? _lastLeaf;
     private byte[] _lastAdded = []; // a sorted set adds each member to both of its trees
 
     public NodeCache Cache => cache;
 
     public int Generation { get; set; } = 1;
+
+    /// <summary>The newest generation whose nodes a checkpoint stores.</summary>
+    public int FrozenGeneration { get; set; }
 
     /// <summary>
     /// The size of the nodes that were created since the last checkpoint began, including those no longer in a tree.
@@ -33,7 +37,27 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
     /// <summary>
     /// Whether the changes are a transaction's and will be undone, so the nodes that they replace are still needed.
     /// </summary>
-    public bool IsDraft { get; set; }
+    public bool IsDraft { get; private set; }
+
+    public void BeginDraft()
+    {
+        Generation++;
+        IsDraft = true;
+    }
+
+    /// <summary>Frees the draft's leaves, which no tree may refer to any longer.</summary>
+    public void EndDraft()
+    {
+        foreach (TreeNode leaf in _draftLeaves)
+        {
+            if (leaf.IsEvictable)
+                cache.Evict(leaf);
+        }
+        _draftLeaves.Clear();
+        _draftLeaves.Capacity = Math.Min(_draftLeaves.Capacity, EditsMax);
+        Generation--;
+        IsDraft = false;
+    }
 
     /// <summary>Returns a subtree's top node, and reads it if necessary.</summary>
     public TreeNode Get(ref NodeRef subtree) => Get(new Span<NodeRef>(ref subtree), 0);
@@ -53,12 +77,13 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
         node.Epoch = cache.Epoch;
         if (node == _lastLeaf)
             return node;
-        node.IsReferenced = true;
         if (node.Level == 0)
         {
+            cache.OnVisited(node);
             _lastLeaf = node;
             cache.Hits++;
         }
+        node.IsReferenced = true;
         return node;
     }
 
@@ -68,9 +93,7 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
         TreeNode node = Get(ref subtree);
         if (node.IsDirty && node.Generation == Generation)
             return node;
-        TreeNode copy = node.Level > 0 ? NewBranch(node.Level, node.ChildRefs)
-            : IsDraft ? NewLeaf(node.Packed)
-            : Derive(node.IsDirty ? cache.NewLeaf(node.Packed) : cache.TakeLeaf(node), node, edits: null);
+        TreeNode copy = node.Level > 0 ? NewBranch(node.Level, node.ChildRefs) : CopyLeaf(node);
         if (!node.IsDirty && !IsDraft)
             cache.Remove(node.Id);
         subtree.Node = copy;
@@ -89,9 +112,12 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
     {
         if (subtree.Node is not { IsDirty: true } leaf || leaf.Generation != Generation)
         {
+            (TreeNode? Base, LeafEdit? Edits) origin =
+                OriginOfCopy(subtree.Node ?? new TreeNode(level: 0) { Id = subtree.StoredId });
             leaf = new TreeNode(level: 0)
             {
-                Base = subtree.Node ?? new TreeNode(level: 0) { Id = subtree.StoredId },
+                Base = origin.Base,
+                Edits = origin.Edits,
                 Size = (int)subtree.Length,
                 Generation = Generation,
             };
@@ -188,6 +214,19 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
         branch.Size = size;
     }
 
+    private TreeNode CopyLeaf(TreeNode leaf)
+    {
+        TreeNode copy = leaf.IsDirty || IsDraft ? cache.NewLeaf(leaf.Packed) : cache.TakeLeaf(leaf);
+        return OriginOfCopy(leaf) is ({ } stored, var edits) ? Derive(copy, stored, edits) : TrackDirty(copy);
+    }
+
+    /// <summary>
+    /// Returns what a copy of a leaf can be rebuilt from, if anything. A leaf that is not going to be stored passes on
+    /// its own base, because the leaves of successive snapshots would otherwise form an ever longer chain.
+    /// </summary>
+    private (TreeNode? Base, LeafEdit? Edits) OriginOfCopy(TreeNode leaf) =>
+        !leaf.IsDirty || leaf.Generation <= FrozenGeneration || IsDraft ? (leaf, null) : (leaf.Base, leaf.Edits);
+
     /// <summary>Makes a new leaf dirty, and lets the cache evict it.</summary>
     private TreeNode Derive(TreeNode leaf, TreeNode stored, LeafEdit? edits)
     {
@@ -197,6 +236,8 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
         leaf.IsReferenced = true;
         HeldBytes -= leaf.Bytes!.Length;
         cache.Track(leaf);
+        if (IsDraft)
+            _draftLeaves.Add(leaf);
         return leaf;
     }
 
@@ -261,8 +302,10 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
             cache.CheckReplyMemory();
             node = cache.Decode(id, Read(id, children[(index + 1)..]), isConsecutive);
         }
-        _lastLeaf = node.Level == 0 ? node : _lastLeaf;
-        return node;
+        if (node.Level > 0)
+            return node;
+        cache.OnVisited(node);
+        return _lastLeaf = node;
     }
 
     private bool IsAbsent(in NodeRef leaf) => leaf.Node is not { IsEvicted: false } && cache.Find(leaf.Id) is null;

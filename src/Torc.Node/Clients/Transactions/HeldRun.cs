@@ -22,6 +22,7 @@ using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Node.Replication.Transactions.Execution;
@@ -358,6 +359,11 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         if (_answered < _asked.Count)
             return;
         _loadsFirst |= _phase == Phase.Evaluating && _stillHeld < _asked.Count;
+        if (_phase == Phase.Evaluating && PausedRequests.IsError(_error))
+        {
+            _attempts--; // the next attempt continues the work of this one
+            _isRerunPlanned = true;
+        }
         if (_phase == Phase.Evaluating && !_error.AsSpan().StartsWith("ERR"u8)
             && !_error.AsSpan().StartsWith("DAMAGED"u8))
             ContinueOrRunAgain(_stillHeld == _asked.Count, transaction.RunOnHeldRows);

@@ -5,6 +5,7 @@ using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Transactions.Execution;
 using Torc.Protocols.Resp;
 
@@ -166,7 +167,7 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
         int replyStart = reply.Length;
         KeyEventList events =
             transaction.Workspace?.Run(row, request, reply)
-            ?? row.Run(request, transaction.Now, Session.Node.Shards[0].For.Execution, reply);
+            ?? row.Run(request, transaction.Now, Session.Node.Shards[0].For.Execution, reply, PageFaults.Blocking);
         if (row.FeedCapture is { Pending.Count: > 0 })
             transaction.Outboxes.Append(row, request); // buffers the entries for the key's change feeds
         if (IsRunningOnShard && row.ShouldReportExpiryOnce() && (Session.Node.Broker.WantedEvents & KeyEventKinds.Expired) != 0)

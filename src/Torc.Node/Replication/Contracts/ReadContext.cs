@@ -111,20 +111,21 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     }
 
     /// <summary>
-    /// Runs the command's handler. If a page must first be read from disk, returns the page fault and writes no reply.
+    /// Runs the command's handler. If it has to wait for a page or has used up its step, returns the fault and
+    /// writes no reply.
     /// </summary>
     internal readonly PageFaultException? Run(in PageFaults faults)
     {
-        if (_row.Large is LargeRow { Paged: { } paged })
-            return RunOn(paged, faults);
+        if (_row.Large is LargeRow large)
+            return RunOn(large, faults);
         Request.Spec.OnRead!(this);
         return null;
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private readonly PageFaultException? RunOn(PagedValue paged, in PageFaults faults)
+    private readonly PageFaultException? RunOn(LargeRow large, in PageFaults faults)
     {
-        using PageFaults.Scope scope = faults.Enter(paged.Cache, Reply);
+        using PageFaults.HandlerScope scope = faults.EnterHandler(large, (Shard ?? MapSource)!.Options.Paging, Reply);
         try
         {
             Request.Spec.OnRead!(this);

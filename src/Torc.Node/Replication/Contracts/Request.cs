@@ -1,6 +1,7 @@
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
+using Torc.Core.Rows.Steps;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Queues;
@@ -138,6 +139,9 @@ public sealed class Request
 
     /// <summary>The time that seeded the handler's random choices, if a rerun must repeat them.</summary>
     internal long? SeedMicros { get; set; }
+
+    /// <summary>The progress of a long command, which each of the request's operations continues.</summary>
+    internal RequestSteps? Steps { get; set; }
 
     /// <summary>The client does not want the reply.</summary>
     internal bool IsMuted { get; set; }
@@ -383,6 +387,7 @@ public sealed class Request
         Policy = KeyspacePolicy.Lww;
         CommandSequence = 0;
         SeedMicros = null;
+        Steps = null;
         Part = 0;
         OriginNode = 0;
         OriginOperation = 0;

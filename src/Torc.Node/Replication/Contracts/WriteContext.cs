@@ -199,8 +199,8 @@ public ref struct WriteContext
         // Only transactions record changes for a change feed, so any other write of a key that a feed covers fails.
         if (_mode != WriteMode.Transaction && _shard.DivertedWrites.IsCoveredByFeed(Request))
             Reply.Error(Request.Kind == CommandKind.Write ? DivertedWrites.UnknownOutcomeError : DivertedWrites.RefusedError);
-        else if (_row.Large is LargeRow { Paged: { } paged })
-            result.Fault = RunOn(paged, faults);
+        else if (_row.Large is LargeRow large)
+            result.Fault = RunOn(large, faults);
         else
             Request.Spec.OnWrite!(ref this);
         result.IsTtlRefused = _startsTtl && Changed && !Now.IsTimeKnown && !UnknownTime.MayStartTtl(Request);
@@ -585,15 +585,15 @@ public ref struct WriteContext
     internal void OrderByName(LargeRow large) => SetEdit(large.OrderByName(_stamp, Row.ExpiryMs));
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private PageFaultException? RunOn(PagedValue paged, scoped in PageFaults faults)
+    private PageFaultException? RunOn(LargeRow large, scoped in PageFaults faults)
     {
-        using PageFaults.Scope scope = faults.Enter(paged.Cache, Reply);
-        if (paged.Cache.Access.EarlierReplyBytes is null) // only a transaction can still be reading other nodes
-            paged.Cache.BeginEpoch();
+        using PageFaults.HandlerScope scope = faults.EnterHandler(large, Options.Paging, Reply);
+        if (large.Paged?.Cache is { Access.EarlierReplyBytes: null } cache) // a transaction may be reading other nodes
+            cache.BeginEpoch();
         try
         {
             Request.Spec.OnWrite!(ref this);
-            if (Edit is not null && !paged.HasRoomFor(Edit))
+            if (Edit is not null && large.Paged?.HasRoomFor(Edit) == false)
                 throw new PageFaultException(PageFault.TooLarge);
             return null;
         }

@@ -14,6 +14,7 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
@@ -35,6 +36,12 @@ public sealed class ShardExpiry
     /// <summary>At most one in this many retries of a tick's budget may leave its entry in the queue.</summary>
     private const int RetryDivisor = 8;
 
+    /// <summary>
+    /// Removing the fields of a packed hash reads or rewrites all of it, so a turn handles only this many bytes of such
+    /// hashes, plus some for each entry that it has added. A write through a quorum counts as a fixed size on top.
+    /// </summary>
+    private const int HashBytesPerTurn = 64 << 10, QuorumWriteBytes = 2 << 10;
+
     private readonly ShardForExpiry _shard;
     private readonly DeadlineQueue _queue;
     private readonly AbsentSites _absentSites;
@@ -51,6 +58,8 @@ public sealed class ShardExpiry
     private long _creditedTotal; // the queue's added entries at the last Advance
     private int _endedInTurn, _credits; // waits that ended, before and after the turn's end began
     private int _diskReads;
+    private long _hashBytesLeft = HashBytesPerTurn;
+    private bool _isContinuing; // a turn has been requested, because the previous one ran out of bytes
     private bool _isLogFull; // the store has refused a tombstone since the last tick
     private long _lagMs, _queueLength;
 
@@ -84,6 +93,8 @@ public sealed class ShardExpiry
 
     private bool HasRoom => _deletes.Count < DeletesMax && _diskReads < DiskReadsMax;
 
+    private bool MayExamine => !_isLogFull && _hashBytesLeft > 0;
+
     internal void OnTick()
     {
         _isLogFull = false;
@@ -96,9 +107,7 @@ public sealed class ShardExpiry
         {
             _absentSites.OnTick();
             HurryIfClusterChanged();
-            Run(_shard.Options.ExpiryRecordsPerTickMax);
-            Retry(_deferred, _shard.Options.ExpiryRecordsPerTickMax);
-            Retry(_blocked, _shard.Options.ExpiryRecordsPerTickMax);
+            RunAllLanes();
         }
         _backpressure.OnTick();
         PublishStatistics();
@@ -112,6 +121,8 @@ public sealed class ShardExpiry
     {
         _credits = _endedInTurn;
         _endedInTurn = 0;
+        long added = _queue.Totals.Added - _creditedTotal;
+        _hashBytesLeft = HashBytesPerTurn + (EntriesPerCredit * QuorumWriteBytes * added);
         _fieldSteps.OnTurnEnding();
     }
 
@@ -144,13 +155,37 @@ public sealed class ShardExpiry
         return _shard.DeletesExpired && !_reconnection.AwaitsAnnouncements;
     }
 
+    private void RunAllLanes()
+    {
+        Run(_shard.Options.ExpiryRecordsPerTickMax);
+        Retry(_deferred, _shard.Options.ExpiryRecordsPerTickMax);
+        Retry(_blocked, _shard.Options.ExpiryRecordsPerTickMax);
+    }
+
+    private void ChargeForHash(int bytes)
+    {
+        _hashBytesLeft -= bytes;
+        if (_hashBytesLeft > 0 || _isContinuing)
+            return;
+        _isContinuing = true;
+        _shard.Park(new Continuation(this), PendingIoWait.Yield.DiskRead);
+    }
+
+    private void Continue()
+    {
+        _isContinuing = false;
+        _hashBytesLeft = HashBytesPerTurn;
+        if (MayRun())
+            RunAllLanes();
+    }
+
     private bool Run(long budget)
     {
         long examined = 0;
         QueuedDeadline entry;
-        for (; examined < budget && !_isLogFull && HasRoom && TryPeekDue(DeadlineLane.Backlog, out entry); examined++)
+        for (; examined < budget && MayExamine && HasRoom && TryPeekDue(DeadlineLane.Backlog, out entry); examined++)
             Examine(entry, null);
-        for (int prefetched = 0; budget > 0 && !_isLogFull && TryPeekDue(DeadlineLane.Scheduled, out entry); budget--)
+        for (int prefetched = 0; budget > 0 && MayExamine && TryPeekDue(DeadlineLane.Scheduled, out entry); budget--)
         {
             if (prefetched == 0)
                 prefetched = _prefetcher.Prefetch(entry, budget);
@@ -169,7 +204,7 @@ public sealed class ShardExpiry
     {
         int examined = 0, keptMax = Math.Max(Math.Min(budget, DiskReadsMax), budget / RetryDivisor);
         long countBefore = _queue.Count;
-        while (examined < budget && examined - (countBefore - _queue.Count) < keptMax && !_isLogFull
+        while (examined < budget && examined - (countBefore - _queue.Count) < keptMax && MayExamine
             && 2 * _deletes.Count < DeletesMax && 2 * _diskReads < DiskReadsMax && cursor.TryTake(out var entry))
         {
             Examine(entry, null);
@@ -227,6 +262,8 @@ public sealed class ShardExpiry
     private void Expire(in QueuedDeadline entry, in RecordKey key, in RowView row, in RecordLocation place)
     {
         ExpiredParts parts = Expirations.Find(row, _shard.Now.EarliestMs);
+        if (row is { HasFieldExpiries: true, Large: null })
+            ChargeForHash(row.Length + (parts.IsWholeKey ? 0 : QuorumWriteBytes));
         if (parts.IsNone) // the cluster's time has gone back
         {
             _queue.Move(entry, entry.Lane == DeadlineLane.Scheduled ? DeadlineLane.Deferred : DeadlineLane.Scheduled);
@@ -325,6 +362,11 @@ public sealed class ShardExpiry
         Volatile.Write(ref _queueLength, _queue.Count);
         for (byte keyspace = 0; keyspace < KeyspaceSettings.UserKeyspacesMax; keyspace++)
             _shard.KeyStats.SetMeanTtl(keyspace, _queue.MeanDeadlineMs(keyspace) - _shard.Now.WallMs ?? 0);
+    }
+
+    private sealed class Continuation(ShardExpiry owner) : IResumable
+    {
+        public void Resume(ColdRead? finished) => owner.Continue();
     }
 
     private sealed class DiskRead(ShardExpiry owner, QueuedDeadline entry) : IResumable

@@ -1,4 +1,6 @@
 using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Steps;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
@@ -10,8 +12,9 @@ namespace Torc.Node.Replication.Paging;
 /// The page faults of one request on a collection that is only partly in memory. A fault aborts the request when it
 /// needs an uncached tree node, or more free memory (room) than there is, and the request later runs again. Each
 /// attempt repeats the work of the one before, so range reads prefetch more each time. A request that keeps faulting,
-/// or whose nodes are evicted before it can use them, finally reads the disk synchronously. The default value
-/// represents the first attempt.
+/// or whose nodes are evicted before it can use them, finally reads the disk synchronously. A handler that keeps its
+/// progress (<see cref="RequestSteps"/>) repeats nothing, so its count starts again whenever it advances. The default
+/// value represents the first attempt.
 /// </summary>
 internal struct PageFaults
 {
@@ -24,6 +27,9 @@ internal struct PageFaults
     private const int FaultsPerSearch = 3;
     private const int ReadAheadBitsMax = 6;
 
+    /// <summary>A long search reads ahead at least 2^N nodes.</summary>
+    private const int SearchReadAheadBits = 4;
+
     /// <summary>
     /// After this time, a request stops waiting for free memory and runs anyway. It is well within the timeout of a
     /// transaction's locks.
@@ -33,14 +39,50 @@ internal struct PageFaults
     private List<ChunkId>? _missed;
     private bool _blocks;
     private bool _ignoresRoom;
+    private bool _neverYields;
+    private int _advances;
     private long _wantedBytes;
     private long? _roomWaitEndMicros;
     private long? _earlierReplyBytes;
 
     /// <summary>A state that reads the disk synchronously, for code that cannot be suspended.</summary>
-    public static PageFaults Blocking => new() { _blocks = true, _ignoresRoom = true };
+    public static PageFaults Blocking => new() { _blocks = true, _ignoresRoom = true, _neverYields = true };
 
-    public void Add(PageFaultException fault, Instant now)
+    /// <summary>The progress of the request's earlier attempts, if its handler keeps any.</summary>
+    public RequestSteps? Steps { readonly get; private set; }
+
+    public static PageFaults Resuming(RequestSteps? steps) => new() { Steps = steps };
+
+    /// <summary>Returns a copy for a request that cannot pause, but may have done most of its work already.</summary>
+    public readonly PageFaults Finishing(RequestSteps? steps) => this with { Steps = steps, _neverYields = true };
+
+    /// <summary>Records a fault, and returns whether the request has got further than ever before.</summary>
+    public bool Add(PageFaultException fault, Instant now)
+    {
+        Steps = fault.Steps ?? Steps;
+        bool hasAdvanced = Steps?.BeginStep() == true;
+        if (hasAdvanced)
+        {
+            _advances++;
+            _missed?.Clear();
+            _blocks = false;
+        }
+        _blocks |= Steps?.KeepsRestarting == true;
+        if (fault.Fault != PageFault.Yield)
+            Count(fault, now);
+        return hasAdvanced;
+    }
+
+    /// <summary>Like <see cref="Enter"/>, for a handler on any large row. It also lets the handler pause.</summary>
+    public readonly HandlerScope EnterHandler(LargeRow row, PagingOptions options, ByteWriter reply)
+    {
+        // A handler that cannot pause gains nothing from keeping progress, unless it has some already.
+        row.Steps = _neverYields && Steps is null ? default : new StepAccess(options.StepBytes, Steps);
+        Steps?.MayYield = !_neverYields;
+        return new HandlerScope(row, row.Paged is { } paged ? Enter(paged.Cache, reply) : default, reply, _neverYields);
+    }
+
+    private void Count(PageFaultException fault, Instant now)
     {
         if (fault.Fault == PageFault.NoRoom)
         {
@@ -66,9 +108,11 @@ internal struct PageFaults
     public readonly Scope Enter(NodeCache cache, ByteWriter? reply)
     {
         int bits = Math.Min((_missed?.Count ?? 0) - FaultsPerSearch, ReadAheadBitsMax);
+        bits = _advances > FaultsPerSearch ? Math.Max(bits, SearchReadAheadBits) : bits;
         return new Scope(cache, new NodeAccess(!_blocks, bits < 0 ? 0 : 1 << bits, reply, reply?.Length ?? 0)
         {
             WaitsForRoom = reply is not null && !_ignoresRoom,
+            IsScan = Steps?.IsLong == true,
             WantedBytes = _wantedBytes,
             GrantedBytes = cache.Access.GrantedBytes,
             EarlierReplyBytes = _earlierReplyBytes,
@@ -85,6 +129,28 @@ internal struct PageFaults
         $"{ErrorKinds.CommandTooLarge} {cache.CommandBytesMax} bytes of memory that one command, transaction or script "
         + "may use on a value that is kept on disk, so it changed nothing; read or change fewer elements at a time, or "
         + "raise maxmemory";
+
+    public readonly ref struct HandlerScope(LargeRow row, Scope pages, ByteWriter reply, bool isLastStep)
+    {
+        private readonly Scope _pages = pages;
+        private readonly bool _isPaged = row.Paged is not null;
+        private readonly int _replyStart = reply.Length;
+
+        /// <summary>Like <see cref="Scope.Abandon"/>. The fault then carries the handler's progress.</summary>
+        public PageFaultException? Abandon(PageFaultException fault)
+        {
+            fault.Steps = isLastStep ? null : row.Steps.Request;
+            reply.Truncate(_replyStart);
+            return _isPaged ? _pages.Abandon(fault) : fault;
+        }
+
+        public void Dispose()
+        {
+            row.Steps = default;
+            if (_isPaged)
+                _pages.Dispose();
+        }
+    }
 
     public readonly ref struct Scope
     {

@@ -2,6 +2,7 @@ using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Steps;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
@@ -42,6 +43,7 @@ internal sealed class PagedRows
             TryReserveMemory = Memory.TryTakeRoom,
         };
         ColdRecords = new ColdRecords(shard, this);
+        Paused = new PausedRequests(shard);
         Collector = new NodeCollector(shard);
         Scrub = new NodeScrub(shard, isLogDamaged);
     }
@@ -53,6 +55,8 @@ internal sealed class PagedRows
     public RowMemory Memory { get; }
 
     public ColdRecords ColdRecords { get; } // pages the collections that are on disk as one record
+
+    public PausedRequests Paused { get; } // the progress of long commands between their attempts
 
     public NodeCollector Collector { get; } // deletes the nodes of replaced trees
 
@@ -128,6 +132,8 @@ internal sealed class PagedRows
     /// </summary>
     public ColdRead? Load(in RecordKey key, PageFaultException fault)
     {
+        if (fault.Fault == PageFault.Yield)
+            return PendingIoWait.Yield.DiskRead;
         if (fault.Fault != PageFault.Cold)
             return null; // nothing to read: the command is waiting for a peer's copy of the node, or for free memory
         Faults++;
@@ -154,7 +160,9 @@ internal sealed class PagedRows
             || request.Spec.Has(CommandFlags.Internal))
             return;
         context.EvaluateLiveness();
-        PageFaultException? fault = request.Kind == CommandKind.Read ? context.Run(default) : PrefetchElement(row, request);
+        PageFaultException? fault = request.Kind == CommandKind.Read
+            ? context.Run(PageFaults.Resuming(new RequestSteps(stepBytes: 1)))
+            : PrefetchElement(row, request);
         if (fault is not null)
             Load(key, fault);
     }
@@ -166,6 +174,7 @@ internal sealed class PagedRows
             _nextIdleEvictionMicros = _shard.Deadline(ChunkSweep.IntervalMs);
             Cache.EvictIdleDirtyLeaves();
         }
+        Paused.OnTick();
         Collector.OnTick();
         Scrub.OnTick();
         ColdRecords.Advance();

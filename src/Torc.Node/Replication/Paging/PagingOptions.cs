@@ -29,4 +29,13 @@ public sealed record PagingOptions
     /// is.
     /// </summary>
     public long CommandBytesMin { get; init; } = 32 << 20;
+
+    /// <summary>
+    /// How many bytes of a large row a command searches before it lets the shard's other work run. Other kinds of work
+    /// count as the bytes that could be searched in the same time.
+    /// </summary>
+    public int StepBytes { get; init; } = 512 << 10;
+
+    /// <summary>A change that replaces more ranges of a paged row is applied to its trees in steps.</summary>
+    public int PatchSplicesMax { get; init; } = 2_048;
 }

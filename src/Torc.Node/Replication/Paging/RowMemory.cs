@@ -1,3 +1,4 @@
+using Torc.Core.Maps;
 using Torc.Core.Rows.Large;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
@@ -131,6 +132,10 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
             Release(budget);
         Rows.IsPagingOut = _releases.Count > 0 || paging.ColdRecords.IsRunning;
         cache.CommandBytesMax = Math.Max(budget / CommandBudgetDivisor, paging.Options.CommandBytesMin);
+        long splices = cache.CommandBytesMax / (2L * cache.Shape.LeafBytesMax); // each may change a leaf in both trees
+        cache.PatchSplicesMax = shard.View.Map?.Level >= ClusterLevel.PartialPatches
+            ? (int)Math.Clamp(splices, 1, paging.Options.PatchSplicesMax)
+            : int.MaxValue;
         cache.EvictDownTo(Math.Max(budget - UsedBytes, budget / CacheDivisor));
         Rows.CacheBytes = cache.Bytes;
     }

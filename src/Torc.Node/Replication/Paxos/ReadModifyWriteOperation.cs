@@ -641,7 +641,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             OnCannotCoordinate(); // the request is deferred until the key's write batch has finished
             return;
         }
-        if (!TryRead(finished, out RowView row, out _) || TryDelegateExpiry(row))
+        if (!TryRead(finished, out RowView row, out _) || TryDelegateExpiry(row) || TryTakeStep(row))
             return;
         if (Shard.Now.MonotonicMicros < _yieldsUntilMicros && row.MaxVersion < VersionLowerBound)
         {
@@ -694,6 +694,22 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             ReportsRetry);
         if (IsStarving && !IsEnded && Phase == UpdatePhase.Reading)
             ReadPhase.AskRemaining(); // so that all replicas pause their plain writes
+    }
+
+    /// <summary>
+    /// Continues a long command on the local row, so that its steps do not each cost a quorum read. Returns false once
+    /// the handler has finished. That result is discarded, and the real attempt repeats it from the command's progress.
+    /// </summary>
+    private bool TryTakeStep(in RowView row)
+    {
+        if (Replicas.Length == 1 || Faults.Steps is not { IsLong: true } || row.Large is null || MayBeApplied)
+            return false;
+        BeginChange(row, out _);
+        TryRunHandler(row, row.MaxVersion.SecondSuccessor, out _);
+        if (_fault is null)
+            return false;
+        RunAgainWithPage(_fault, _maySkipRead);
+        return true;
     }
 
     /// <summary>
@@ -995,7 +1011,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         isUnconditionalUpdate = false;
         if (IsRead)
         {
-            ReadOperation.Answer(Shard.ForQuorum, Request, row, Reply);
+            _fault = ReadOperation.TryAnswer(Shard.ForQuorum, Request, row, Reply, Faults);
             return false;
         }
         var context = new WriteContext(Shard.ForHandlers, Request, WriteMode.FullRow, Shard.Now, Delta, Reply);

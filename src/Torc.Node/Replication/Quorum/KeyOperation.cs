@@ -193,7 +193,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         Check.That(IsReusable);
         IsPooled = IsEnded = false;
         CompletedRead = read;
-        _faults = default;
+        _faults = PageFaults.Resuming(request.Steps ??= Shard.Paging.Paused.Take(request, firstArgument: 1));
         _hasReadAhead = _waitsForStore = _waitsForMemory = false;
         Request = request;
         Map = Shard.View.Map!;
@@ -371,11 +371,56 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     /// <summary>The misses so far on pages of a large collection that is only partly in memory.</summary>
     protected ref readonly PageFaults Faults => ref _faults;
 
-    /// <summary>Parks the operation until the page that its handler has missed has been read.</summary>
+    /// <summary>Parks the operation until the page that its handler has missed has been read, or for a turn.</summary>
     protected void WaitForPage(PageFaultException fault)
     {
-        _faults.Add(fault, Shard.Now);
+        bool hasAdvanced = _faults.Add(fault, Shard.Now);
+        Request.Steps = _faults.Steps;
         Park(Shard.Paging.Load(RecordKey, fault));
+        if (hasAdvanced && IsParked && _faults.Steps!.IsLong)
+            RenewQueue();
+        else if (fault.Fault != PageFault.Yield)
+            ReadAheadForQueue();
+    }
+
+    private bool IsRenewable => IsRegistered && IsUnstarted && !HasStartedHere && Request.Owner is null;
+
+    private bool NeedsRenewal => IsRenewable && DeadlineMicros < Shard.Deadline(TimeoutMs / 2);
+
+    /// <summary>
+    /// Keeps this parked operation and those behind it from timing out, when long work on the key has advanced. They
+    /// are renewed together, so that those which return to their nodes stay in order.
+    /// </summary>
+    public void RenewQueue()
+    {
+        LinkedList<KeyOperation> waiters = Shard.KeyGate.WaitersOf(DbKeyHash);
+        if (!NeedsRenewal && !waiters.Any(static waiter => waiter.NeedsRenewal))
+            return;
+        foreach (KeyOperation waiter in waiters.ToArray())
+        {
+            waiter.Renew();
+            Shard.Pool.Return(waiter);
+        }
+        Renew();
+    }
+
+    private void Renew()
+    {
+        if (IsEnded || !IsRenewable)
+            return;
+        if (Request.Session is not null && Request.RequestId.HasTime)
+        {
+            Shard.InDoubt.ReassignId(Request);
+            DeadlineMicros = Shard.Deadline(TimeoutMs);
+            return;
+        }
+        if (_faults.Steps is { } steps)
+            Shard.Paging.Paused.Keep(Request, firstArgument: 1, steps);
+        Refuse(PausedRequests.Error);
+    }
+
+    private void ReadAheadForQueue()
+    {
         int count = 0;
         foreach (KeyOperation waiter in Shard.KeyGate.WaitersOf(DbKeyHash))
         {
@@ -510,6 +555,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         else
             Shard.KeyGate.RemoveWaiter(this);
         Unregister();
+        _faults = default;
         OnEnded();
         if (CompletedRead is not null)
             Shard.ReleaseAfterTurn(CompletedRead);

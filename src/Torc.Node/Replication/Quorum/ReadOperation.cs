@@ -108,15 +108,22 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         return true;
     }
 
-    /// <summary>Builds the reply from a row, for a read that another operation is running.</summary>
+    /// <summary>Builds the reply from a row, for a read that another operation is running and cannot suspend.</summary>
     public static void Answer(ShardForQuorum shard, Request request, in RowView row, ByteWriter reply)
+    {
+        if (TryAnswer(shard, request, row, reply, PageFaults.Blocking) is not null)
+            PageFaults.WriteRetryError(reply);
+    }
+
+    /// <summary>Like <see cref="ReadContext.Run"/>, for a read that another operation is running.</summary>
+    public static PageFaultException? TryAnswer(
+        ShardForQuorum shard, Request request, in RowView row, ByteWriter reply, in PageFaults faults)
     {
         reply.Clear();
         var context = new ReadContext(shard.ForHandlers, request, reply);
         context.MutableRow = row;
         context.EvaluateLiveness();
-        if (ChunkedGetPlan.Read(shard, context, PageFaults.Blocking) is not null)
-            PageFaults.WriteRetryError(reply);
+        return ChunkedGetPlan.Read(shard, context, faults);
     }
 
     /// <summary>Counts a hit or a miss. The internal reads of commands such as RENAME and COPY do not count.</summary>
@@ -183,7 +190,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         bool isLive = _earlyReplyIsLive;
         if (usesEarlyReply)
             reply.Write(_earlyReply.Written);
-        else if (Answer(row, reply, PageFaults.Blocking, out isLive) is not null)
+        else if (Answer(row, reply, PageFaults.Blocking.Finishing(Faults.Steps), out isLive) is not null)
             PageFaults.WriteRetryError(reply);
         if (isConfirmed)
             CountHitOrMiss(Shard, Request, isLive);
@@ -225,7 +232,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         for (int next = _followersEnded; next < _followers.Count; next++)
         {
             (ReadOperation follower, ulong id) = _followers[next];
-            if (Shard.Operations.Find(id) == follower && follower.BuildEarlyReply(row, faults) is { } missed)
+            if (Shard.Operations.Find(id) == follower
+                && follower.BuildEarlyReply(row, faults.Finishing(follower.Faults.Steps)) is { } missed)
                 return missed;
         }
         return null;
@@ -348,7 +356,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         QuorumRule rule = RuleOf(Request.ReadLevel);
         if (rule.Required > 1 && TryWaitForMove(rule))
             return;
-        if ((rule.Required > 1 || row.Large is LargeRow { IsPaged: true }) && BuildEarlyReply(row, Faults) is { } fault)
+        if ((rule.Required > 1 || row.Large is LargeRow) && BuildEarlyReply(row, Faults) is { } fault)
         {
             WaitForPage(fault);
             return;

@@ -5,6 +5,7 @@ using Torc.Node.Clients.Sessions;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys.Coalescing;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Holds;
@@ -254,8 +255,26 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
             HedgeOrFail("its coordinator could not finish it");
         else if (!Shard.RefusedForwards.Defer(this, reply))
             RelayReply(reply);
-        else if (!RetriesOnTick)
+        else if (TryRenew(reply) || !RetriesOnTick)
             Shard.RefusedForwards.Resume(Sequence);
+    }
+
+    /// <summary>
+    /// Makes a request start afresh if its coordinator has refused it only because a long command on the key is making
+    /// progress (<see cref="PausedRequests"/>).
+    /// </summary>
+    private bool TryRenew(in ForwardReply reply)
+    {
+        if (!reply.Refused || _request is not { Session: not null, MayBeApplied: false, RequestId.HasTime: true }
+            || !ReplyReader.IsError(reply.Reply) || !PausedRequests.IsError(ReplyReader.ErrorText(reply.Reply)))
+            return false;
+        _excluded.Remove(_node);
+        _forwards--;
+        _startedMicros = Shard.Now.MonotonicMicros;
+        Shard.InDoubt.ReassignId(_request);
+        DeadlineMicros =
+            Shard.Deadline(Shard.Options.TimeoutMsFor(_request.IsClientRead, Shard.Options.ForwardTimeoutMs));
+        return true;
     }
 
     public override void OnReadReply(ushort from, in ReadReply reply)

@@ -42,6 +42,7 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
     public void End(Request request, bool refused = false, bool isReady = false, UnconfirmedRow? unconfirmed = null)
     {
         shard.InDoubt.OnAnswered(request); // its request ID is no longer in progress
+        request.Steps = null;
         (ByteWriter target, int start) = request.Session is null ? (_forwarded, 0) : (shard.Outbox.ReplyBytes, _start);
         if (shard.LongReplies.Resolve(request, target.Written[start..]) is { } resolved)
         {

@@ -1,3 +1,4 @@
+using Torc.Core.Maps;
 using Torc.Core.Repair;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
@@ -100,6 +101,8 @@ internal sealed class RangeScan(ShardForRows shard) : IKeyScanVisitor
         if (row.MaxVersion <= shard.FlushWatermarks.Of(_keyspace, _partition).Version)
             return;
         shard.Rows.ApplyFlushWatermark(_keyspace, _partition, ref row, shard.Outbox);
+        if (Use is not null && row.HasFieldExpiries && shard.View.Map!.Level >= ClusterLevel.ScanPatterns)
+            row = WithExpiryOfFields(row);
         ScanReply.WriteEntry(_entries, record.Hash, record.Key, row);
         Count++;
     }
@@ -125,6 +128,17 @@ internal sealed class RangeScan(ShardForRows shard) : IKeyScanVisitor
         ScanReply.WriteEntry(_entries, start.Hash, start.Key, row);
         Count++;
         UsesStarts = true;
+    }
+
+    /// <summary>A listing has no fields, so a hash whose fields all have TTLs gets the last of them.</summary>
+    private RowView WithExpiryOfFields(RowView row)
+    {
+        long latestMs = row.IsSingleVersion ? Expirations.LatestFieldMs(row.WithoutElements.Value) : long.MaxValue;
+        if (latestMs >= (row.HasExpiry ? row.ExpiryMs : long.MaxValue))
+            return row;
+        (_startRow ??= ByteWriter.Small()).Clear();
+        RowWriter.Value(_startRow, row.MaxVersion, RowKind.Hash, default, latestMs);
+        return RowView.FromValidated(row.MaxVersion, _startRow.Written);
     }
 
     private bool TryDecode(scoped in RecordStart start, out RowView row) => RowStart.TryDecode(

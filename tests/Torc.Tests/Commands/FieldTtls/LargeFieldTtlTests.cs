@@ -123,6 +123,47 @@ public sealed class LargeFieldTtlTests
     }
 
     [Fact]
+    public void The_fields_of_many_small_hashes_are_removed_over_many_turns()
+    {
+        const int hashes = 1_000;
+        Start(nodes: 1, isPaged: false);
+        long soonMs = Loop.WallMs + HashModel.EpochMs;
+        for (int hash = 0; hash < hashes; hash++)
+            _client.Run($"HSET d:{hash} kept v", $"HSETEX d:{hash} PXAT {soonMs} FIELDS 1 f v").ShouldBe("1 1");
+        SetBackgroundExpiry(isOn: false);
+        JumpTo(soonMs);
+        SetBackgroundExpiry(isOn: true);
+        Queue<(int Shard, ColdRead Read)> turns = Loop[0].HeldReads = new();
+
+        Loop[0].ShardTurn(0, static shard => shard.SweepExpired());
+        Loop[0].Node.KeyStats.ExpiredFields.ShouldBeInRange(1, 100);
+        while (turns.TryDequeue(out (int Shard, ColdRead Read) next))
+            Loop[0].Read(next.Shard, next.Read);
+
+        Loop[0].Node.KeyStats.ExpiredFields.ShouldBe(hashes, "the turns should not wait for ticks");
+    }
+
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(3_000, false)]
+    [InlineData(3_000, true)]
+    public void Scans_omit_a_hash_whose_fields_have_all_expired(int fields, bool isPaged)
+    {
+        Start(nodes: 3, isPaged);
+        long soonMs = Loop.WallMs + HashModel.EpochMs;
+        Fill(0, fields - 1, $"PXAT {soonMs}");
+        Fill(fields - 1, fields, $"PXAT {soonMs + HashModel.EpochMs}");
+        SetBackgroundExpiry(isOn: false);
+
+        JumpTo(soonMs);
+        _client.Run("KEYS d:*").ShouldBe("[d:h]");
+        JumpTo(soonMs + HashModel.EpochMs);
+
+        _client.Run("KEYS d:*").ShouldBe("[]");
+        _client.Run("SCAN 0 MATCH d:* COUNT 1000").ShouldNotContain("d:h");
+    }
+
+    [Fact]
     public void Writers_remove_more_expired_fields_than_they_add()
     {
         Start(nodes: 1, isPaged: true);

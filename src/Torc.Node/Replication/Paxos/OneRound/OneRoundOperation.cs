@@ -232,6 +232,8 @@ internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shar
         var context = new WriteContext(Shard.ForHandlers, Request, WriteMode.FullRow, Shard.Now, Shard.ScratchRow, reply);
         context.MutableRow = basis;
         WriteResult result = context.Run(_version, Faults);
+        if (result.Fault?.Steps is { IsLong: true })
+            return false; // only the two-round protocol can keep a long command from timing out
         if (result.Fault is { } fault)
         {
             Shard.Promises.Withdraw(DbKeyHash, _version);

@@ -174,8 +174,8 @@ internal sealed class TransactionRow : ITurnRow
     public bool? WasFound { get; private set; }
 
     /// <summary>
-    /// Set if a command needed a page that is not in memory, or ran out of memory. Its reply is then a placeholder, and
-    /// the run has to be discarded.
+    /// Set if a command needed a page that is not in memory, used up its step, or ran out of memory. Its reply is then
+    /// a placeholder, and the run has to be discarded.
     /// </summary>
     public PageFaultException? Fault { get; private set; }
 
@@ -534,7 +534,7 @@ internal sealed class TransactionRow : ITurnRow
         Request request, Instant now, ShardForExecution shard, ByteWriter reply, in PageFaults faults = default)
     {
         if (_draft?.Paged is not { } paged)
-            return RunCommand(request, now, shard, reply, faults);
+            return RunUnlessFaulted(request, now, shard, reply, faults);
         PageFaults commandFaults = faults.AfterReplies(reply.Length);
         using PageFaults.Scope scope = commandFaults.Enter(paged.Cache, reply);
         try
@@ -546,7 +546,13 @@ internal sealed class TransactionRow : ITurnRow
         {
             Fault = fault;
         }
-        KeyEventList events = Fault is null ? RunCommand(request, now, shard, reply, commandFaults) : default;
+        return RunUnlessFaulted(request, now, shard, reply, commandFaults);
+    }
+
+    private KeyEventList RunUnlessFaulted(
+        Request request, Instant now, ShardForExecution shard, ByteWriter reply, in PageFaults faults)
+    {
+        KeyEventList events = Fault is null ? RunCommand(request, now, shard, reply, faults) : default;
         if (Fault is not null)
             PageFaults.WriteRetryError(reply);
         return events;

@@ -147,9 +147,13 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     }
 
     /// <summary>Runs one of the transaction's commands on the held row. See <see cref="RemoteRunCommand"/>.</summary>
-    public static void RunRemote(ShardForHolds shard, Request request, PageFaults faults = default)
+    public static void RunRemote(ShardForHolds shard, Request request) =>
+        RunRemote(shard, request, PageFaults.Resuming(RemoteRunCommand.ResumeSteps(shard, request)));
+
+    private static void RunRemote(ShardForHolds shard, Request request, PageFaults faults)
     {
         ByteWriter reply = shard.Replies.Begin(request);
+        bool isFinished = false;
         if (Find(shard, request) is not { } held || !held.TryReadLocked(out RowView row))
         {
             reply.Write("$-1\r\n"u8);
@@ -167,10 +171,19 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         }
         else if (RemoteRunCommand.Answer(shard, request, row, reply, faults) is { } fault)
         {
-            faults.Add(fault, shard.Now);
-            shard.Park(new RemoteRunRetry(shard, request, faults), shard.Paging.Load(held.RecordKey, fault));
-            return;
+            bool isLong = faults.Add(fault, shard.Now) && faults.Steps!.IsLong;
+            if (!isLong || held.DeadlineMicros > shard.Deadline(shard.Options.OperationTimeoutMs / 2))
+            {
+                shard.Park(new RemoteRunRetry(shard, request, faults), shard.Paging.Load(held.RecordKey, fault));
+                return;
+            }
+            reply.Error(PausedRequests.Error); // the transaction takes its locks again before they time out
         }
+        else
+        {
+            isFinished = true;
+        }
+        RemoteRunCommand.KeepSteps(shard, request, faults.Steps!, isFinished);
         shard.Replies.End(request);
     }
 

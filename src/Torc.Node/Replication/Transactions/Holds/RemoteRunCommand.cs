@@ -2,6 +2,7 @@ using System.Text;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Steps;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
@@ -81,7 +82,12 @@ internal static class RemoteRunCommand
         ShardForHolds shard, Request request, in RowView held, ByteWriter reply, in PageFaults faults)
     {
         if (held.Large is not LargeRow { Paged: { } paged })
-            return Run(shard, request, held, reply, faults);
+        {
+            int start = reply.Length;
+            PageFaultException? yielded = Run(shard, request, held, reply, faults);
+            reply.Truncate(yielded is null ? reply.Length : start);
+            return yielded;
+        }
         using PageFaults.Scope scope = faults.Enter(paged.Cache, reply);
         try
         {
@@ -91,6 +97,24 @@ internal static class RemoteRunCommand
         {
             return scope.Abandon(fault);
         }
+    }
+
+    /// <summary>Returns the progress of the request's commands, from an earlier attempt if there was one.</summary>
+    public static RequestSteps ResumeSteps(ShardForHolds shard, Request request)
+    {
+        RequestSteps steps =
+            shard.Paging.Paused.Take(request, FirstCommandIndex) ?? new RequestSteps(shard.Options.Paging.StepBytes);
+        steps.OnRowLocked();
+        return steps;
+    }
+
+    /// <summary>Keeps long work even if it is finished, because the transaction may have to run again.</summary>
+    public static void KeepSteps(ShardForHolds shard, Request request, RequestSteps steps, bool isFinished)
+    {
+        if (isFinished)
+            steps.OnFinished();
+        if (steps.IsLong)
+            shard.Paging.Paused.Keep(request, FirstCommandIndex, steps);
     }
 
     /// <summary>Whether one of the request's commands reads the row in order to move it.</summary>
@@ -157,6 +181,7 @@ internal static class RemoteRunCommand
         for (int at = first; at < arguments.Count && row.Fault is null or { Fault: PageFault.TooLarge }; at++)
         {
             answer.Clear();
+            faults.Steps?.BeginCommand(at - first);
             KeyEventList events = default;
             if (TryReadCommand(shard, arguments[at], command))
                 events = row.Run(command, now, shard.ForExecution, answer, faults.AfterReplies(reply.Length));

@@ -205,9 +205,15 @@ public sealed class StreamGroupTests
     {
         if (!model.Consumers.Remove(name))
             return;
-        group.RemoveConsumer(group.FindConsumer(Encoding.ASCII.GetBytes(name)));
+        int consumer = group.FindConsumer(Encoding.ASCII.GetBytes(name));
+        if (group.Consumers[consumer].Pending == group.PendingCount)
+            group.ClearPending(consumer);
         foreach (StreamId id in model.Pending.Keys.Where(id => model.Pending[id].Consumer == name).ToArray())
+        {
             model.Pending.Remove(id);
+            group.RemovePending(id);
+        }
+        group.RemoveConsumer(consumer);
     }
 
     private static void ShouldHold(StreamGroup group, GroupModel model, StreamId from, string where)

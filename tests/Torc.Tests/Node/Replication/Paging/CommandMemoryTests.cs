@@ -30,10 +30,10 @@ public sealed class CommandMemoryTests
     [InlineData(1, false)]
     [InlineData(3, false)]
     [InlineData(1, true)]
-    public void A_transaction_that_changes_too_many_pages_changes_nothing(int nodes, bool isScript)
+    public void A_transaction_whose_changes_do_not_fit_changes_nothing(int nodes, bool isScript)
     {
         const string script =
-            "redis.call('SET', 'state', 'done') for n = 1, 300 do redis.call('HSET', 'h', 'new' .. n, 1) end";
+            "redis.call('SET', 'state', 'done') for n = 1, 300 do redis.call('HSET', 'h', 'new' .. n, ARGV[1]) end";
         LoopCluster cluster = ChunkedCluster.Of(nodes, paging: Tight);
         for (int first = 0; first < 1_000; first += 10)
         {
@@ -42,8 +42,9 @@ public sealed class CommandMemoryTests
         }
         cluster.Elapse(5_000);
 
-        string reply = isScript ? cluster.Ask(0, "EVAL", script, "2", "state", "h")
-            : Exec(cluster, ["SET state done", .. Enumerable.Range(0, 300).Select(static n => $"HSET h new{n} 1")]);
+        string reply = isScript ? cluster.Ask(0, "EVAL", script, "2", "state", "h", Element)
+            : Exec(cluster, ["SET state done",
+                .. Enumerable.Range(0, 300).Select(static n => $"HSET h n{n} {Element}")]);
 
         reply.ShouldStartWith("-");
         reply.ShouldContain(TooLarge);

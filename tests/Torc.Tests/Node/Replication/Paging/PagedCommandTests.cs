@@ -1,4 +1,5 @@
 using Torc.Base;
+using Torc.Node.Replication.Paging;
 using Torc.Storage;
 using Torc.Tests.Commands;
 using Torc.Tests.Node.Replication.Chunks;
@@ -23,8 +24,11 @@ public sealed class PagedCommandTests
     [InlineData(3, "series", 7)]
     public void Replies_match_under_page_faults_and_crashes_and_no_tree_node_leaks(int nodes, string types, int seed)
     {
+        PagingOptions paging =
+            seed == 1 ? PagedCluster.Tiny : PagedCluster.Tiny with { StepBytes = 400, PatchSplicesMax = 1 };
         var random = new SeededRandom((ulong)seed);
-        LoopCluster paged = PagedCluster.Of(nodes), model = LargeCollectionTests.Make(1, StorageMode.Memory, null);
+        LoopCluster paged = PagedCluster.Of(nodes, paging);
+        LoopCluster model = LargeCollectionTests.Make(1, StorageMode.Memory, null);
         long faults = 0;
         for (int step = 0; step < 3_000; step++)
         {

@@ -314,7 +314,7 @@ public sealed class PagedRowTests
         for (int field = 0; field < 20_000; field += 20)
             cluster.Ask(0, ["HSET", "h", .. Pairs(field, 20, "old")]).ShouldBe(":20");
 
-        string[][] refused = [["HGETALL", "h"], ["DUMP", "h"], ["HSET", "h", .. Pairs(0, 2_000, "new")]];
+        string[][] refused = [["HGETALL", "h"], ["DUMP", "h"]];
         foreach (string[] command in refused)
             cluster.Ask(0, command).ShouldStartWith("-ERR this command needs more than the 262144 bytes of memory");
         cluster.Ask(0, "HGET", "h", "field0").ShouldBe("$3 old");

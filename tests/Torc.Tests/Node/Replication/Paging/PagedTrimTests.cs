@@ -13,7 +13,8 @@ public sealed class PagedTrimTests
 {
     private const int Entries = 1_500;
 
-    private readonly LoopCluster _paged = PagedCluster.Of(1);
+    private readonly LoopCluster _paged =
+        PagedCluster.Of(1, PagedCluster.Tiny with { StepBytes = 400, PatchSplicesMax = 1 });
     private readonly LoopCluster _model = new(
         nodes: 1, partitions: 1, shards: 1,
         storage: new() { SegmentBytes = 16 << 20, Mode = StorageMode.Memory, LargeRows = new LargeCollections() });
