@@ -104,6 +104,14 @@ public sealed record NodeOptions
     /// </summary>
     public int ReplyBytesMax { get; init; } = 256 << 20;
 
+    /// <summary>
+    /// A longer reply from one large value is streamed to the client, instead of being built at once.
+    /// </summary>
+    public int StreamedReplyBytesMin { get; init; } = 1 << 20;
+
+    /// <summary>The approximate size of the pieces of a streamed reply, each of which takes one turn.</summary>
+    internal int ReplyPieceBytes => StreamedReplyBytesMin / 4;
+
     /// <summary>Messages of peers that wait for the disk in one shard; beyond it they are refused.</summary>
     public int ParkedMessagesMax { get; init; } = 16_384;
 

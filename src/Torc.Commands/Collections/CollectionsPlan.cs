@@ -1,6 +1,8 @@
+using Torc.Commands.Streaming;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.Streaming;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -13,12 +15,15 @@ namespace Torc.Commands.Collections;
 /// </summary>
 /// <remarks>
 /// If the command <see cref="ReadsSubsets"/>, the first phase only counts the members of large sets and sorted sets,
-/// and a second phase reads those members that can affect the result (<see cref="SubsetCommands"/>).
+/// and a second phase reads those members that can affect the result (<see cref="SubsetCommands"/>). If the
+/// command needs all of a long source, and has a <see cref="CommandSpec.LongCommand"/>, it gets a cursor instead, and
+/// hands all its sources over to that command.
 /// </remarks>
 internal abstract class CollectionsPlan : PartsPlan
 {
     private readonly List<int> _sources = [];
     private readonly SortedList<int, long> _largeSourceCounts = []; // by source
+    private Dictionary<int, byte[]>? _handles; // by source
     private Phase _phase;
     private FetchedValue?[] _rows = [];
     private FetchedValue? _result;
@@ -136,7 +141,10 @@ internal abstract class CollectionsPlan : PartsPlan
         }
         else if (_phase == Phase.ReadingSources || !TryAskForSubset(context, keyAt))
         {
-            FetchedValue.Fetch(context, context.Arguments[keyAt], context.Call.ReadLevel);
+            if (context.MayHandOver)
+                CollectionSource.Ask(context, context.Arguments[keyAt], isByName: true);
+            else
+                FetchedValue.Fetch(context, context.Arguments[keyAt], context.Call.ReadLevel);
         }
     }
 
@@ -144,6 +152,8 @@ internal abstract class CollectionsPlan : PartsPlan
     {
         if (_phase == Phase.ReadingSources && reply[0] == ':')
             _largeSourceCounts[part] = ReplyReader.IntegerOf(reply);
+        else if (ReplyHandle.Is(reply))
+            (_handles ??= [])[SourceOf(part)] = reply.ToArray();
         else if (_phase != Phase.Storing)
             _rows[SourceOf(part)] = FetchedValue.From(reply);
     }
@@ -155,6 +165,10 @@ internal abstract class CollectionsPlan : PartsPlan
             _phase = Phase.ReadingLargeSources;
             Begin(context, _largeSourceCounts.Count);
         }
+        else if (_handles is not null)
+        {
+            HandOver(context, _handles);
+        }
         else if (_phase != Phase.Storing)
         {
             Combine(context, _rows);
@@ -164,6 +178,19 @@ internal abstract class CollectionsPlan : PartsPlan
             AnswerStored(context);
             context.Finish();
         }
+    }
+
+    private void HandOver(PlanContext context, Dictionary<int, byte[]> handles)
+    {
+        Handover.Begin(context.Reply);
+        for (int source = 0; source < _rows.Length; source++)
+        {
+            if (handles.TryGetValue(source, out byte[]? handle))
+                context.Reply.WriteBlob(handle);
+            else
+                CollectionSource.WritePart(context.Reply, _rows[source]);
+        }
+        context.Finish();
     }
 
     private int SourceOf(int part) => _phase == Phase.ReadingSources ? part : _largeSourceCounts.GetKeyAtIndex(part);

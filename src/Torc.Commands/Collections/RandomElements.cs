@@ -1,4 +1,5 @@
 using System.Buffers;
+using Torc.Commands.Streaming;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -94,6 +95,8 @@ internal static class RandomElements
     {
         long asked = ArgumentText.Integer(context.Arguments[2]);
         bool withValues = context.Arguments.Count == 4, isNested = withValues && context.Request.Protocol == RespProtocol.Resp3;
+        if (asked >= elements.Count && context.TryStreamAll(withValues ? ElementShape.Pairs : ElementShape.Names))
+            return;
         int count = elements.Count == 0 ? 0 : (int)(asked < 0 ? -asked : Math.Min(asked, elements.Count));
         elements.CheckRoomFor(count);
         bool hasExpired = elements.ExpiredCount > 0;

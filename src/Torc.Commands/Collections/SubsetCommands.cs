@@ -1,4 +1,5 @@
 using Torc.Commands.SortedSets;
+using Torc.Commands.Streaming;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
@@ -25,13 +26,12 @@ internal static class SubsetCommands
     /// <summary>Takes a key and the arguments of ZRANGE. Returns the members in that range.</summary>
     private const string Range = "torc.range";
 
-    private const int FullRowBytesMax = 256 << 10;
-
     public static IEnumerable<CommandSpec> Specs =>
     [
         Make(RowOrCount, 2, OnRowOrCount, "Reads a row, or only counts the members of a long set or sorted set."),
         Make(Members, 4, OnMembers, "Reads the named members of a set or sorted set."),
         Make(Range, -4, OnRange, "Reads a range of a sorted set."),
+        CollectionSource.Spec,
     ];
 
     /// <summary>Asks for the members of a key that are also in another row. A missing row has no members.</summary>
@@ -49,7 +49,14 @@ internal static class SubsetCommands
     public static void AskForRange(PlanContext context, int keyAt)
     {
         Request request = context.NewRequest(Range);
-        for (int at = keyAt; at < context.Arguments.Count; at++)
+        request.Streaming = context.MayHandOver ? ReplyStreaming.Accepted : ReplyStreaming.Never;
+        AskWithArguments(context, request, from: keyAt);
+    }
+
+    /// <summary>Issues a request that ends with the command's arguments from a position on.</summary>
+    public static void AskWithArguments(PlanContext context, Request request, int from)
+    {
+        for (int at = from; at < context.Arguments.Count; at++)
             request.Arguments.Add(context.Arguments[at]);
         context.Issue(request);
     }
@@ -69,7 +76,9 @@ internal static class SubsetCommands
 
     private static void OnRowOrCount(in ReadContext context)
     {
-        if (context.IsLive && HasMembers(context.Row.Kind) && context.Row.ValueLength > FullRowBytesMax)
+        if (context.IsLive && !HasMembers(context.Row.Kind))
+            Answer(context.Reply, context.Row.Kind, default); // enough for the plan to report the wrong type
+        else if (context.IsLive && context.Row.ValueLength > context.Options.ReplyPieceBytes)
             context.Reply.Integer(new ElementReader(context.Row, 0).Remaining);
         else
             InternalCommands.OnRow(context);
@@ -105,6 +114,8 @@ internal static class SubsetCommands
         MemberRange.TryParse(context.Arguments, 2, RangeBy.Index, isReversed: false, isZRange: true,
             out MemberRange range);
         (int first, int count) = range.Locate(members);
+        if (CollectionSource.TryStream(context, first, count))
+            return;
         using var packed = new ByteWriter();
         ElementWriter.WriteHeader(packed, count);
         for (members.Skip(first); count > 0 && packed.Length <= FullValueLimit.BytesMax && members.MoveNext(); count--)
@@ -112,18 +123,21 @@ internal static class SubsetCommands
             ElementWriter.WriteScoredMember(packed, members.Score, members.Name);
             members.CheckMemory(packed.Length);
         }
-        if (count > 0)
-            context.Reply.LimitError(
-                $"ERR the range has more than {FullValueLimit.BytesMax} bytes; store a shorter range");
-        else
-            Answer(context.Reply, RowKind.SortedSet, packed.Written);
+        Answer(context.Reply, RowKind.SortedSet, packed.Written, "store a shorter range");
     }
 
     /// <summary>
-    /// Replies with a subset. Its expiry time and version are zero, because it is never written back.
+    /// Replies with a subset, or with an error that ends with the advice if the subset is too large. Its expiry time
+    /// and version are zero, because it is never written back.
     /// </summary>
-    public static void Answer(ByteWriter reply, RowKind kind, ReadOnlySpan<byte> packed)
+    public static void Answer(
+        ByteWriter reply, RowKind kind, ReadOnlySpan<byte> packed, string advice = "use fewer members")
     {
+        if (packed.Length > FullValueLimit.BytesMax)
+        {
+            reply.LimitError($"ERR the result has more than {FullValueLimit.BytesMax} bytes; {advice}");
+            return;
+        }
         reply.ArrayHeader(5);
         reply.BulkInteger((int)kind);
         reply.Bulk(packed);

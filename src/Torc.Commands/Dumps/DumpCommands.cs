@@ -11,8 +11,15 @@ namespace Torc.Commands.Dumps;
 /// <summary>DUMP and RESTORE. They use Redis's format, so that values can move between Torc and Redis.</summary>
 internal static class DumpCommands
 {
+    public const int PayloadAt = 3;
+
+    public const string BadDataError = "ERR Bad data format";
+    public const string BadChecksumError = "ERR DUMP payload version or checksum are wrong";
+
     /// <summary>The RDB versions of Redis 8.8 and Valkey 9.</summary>
     private const int RedisVersionMax = 14, ValkeyVersion = 80;
+
+    public static ReadOnlySpan<byte> BusyKeyError => "BUSYKEY Target key name already exists."u8;
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -28,7 +35,7 @@ internal static class DumpCommands
         MakeRestore("restore-asking", "3.0.0", "The same as RESTORE. MIGRATE sends it from a Redis Cluster."),
     ];
 
-    private struct Options
+    public struct Options
     {
         public bool Replaces, IsAbsolute;
     }
@@ -41,6 +48,9 @@ internal static class DumpCommands
         OnWrite = OnRestore,
         Check = Check,
         Event = "restore",
+        LongArgumentAt = PayloadAt,
+        LongCommand = static (steps, _) => new LongRestore(steps).Run(),
+        EventsOfPlan = static call => call.Kind == CommandKind.Plan ? [new("restore", KeyAt: 1)] : [],
         TtlArgumentsMin = 4,
         MinClusterLevel = name == "restore" ? ClusterLevel.Collections : ClusterLevel.Redis8,
         Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | (name == "restore" ? 0 : CommandFlags.Asking),
@@ -60,7 +70,7 @@ internal static class DumpCommands
             context.Reply.Null(context.Request.Protocol);
             return;
         }
-        if (!FullValueLimit.Fits(context.Row, context.Reply))
+        if (DumpProducer.TryStream(context) || !FullValueLimit.Fits(context.Row, context.Reply))
             return;
         using var dump = new ByteWriter();
         // Older nodes load a time series only in its stored form.
@@ -76,12 +86,12 @@ internal static class DumpCommands
         ReadOnlySpan<byte> error = TryParse(request.Arguments, out _);
         if (!error.IsEmpty)
             reply.Error(error);
-        ReadOnlySpan<byte> payload = request.Arguments[3];
+        ReadOnlySpan<byte> payload = request.Arguments[PayloadAt];
         return error.IsEmpty && (ValueDump.TypeOf(payload)?.CheckClusterLevelOfDump(request, payload, reply) ?? true);
     }
 
     /// <summary>Parses the options of RESTORE. Returns an error message, or an empty span on success.</summary>
-    private static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, out Options options)
+    public static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, out Options options)
     {
         options = default;
         for (int i = 4; i < arguments.Count; i++)
@@ -102,19 +112,25 @@ internal static class DumpCommands
         return default;
     }
 
+    /// <summary>Returns an error message, or null on success.</summary>
+    public static byte[]? TryParseTtl(CommandBuffer arguments, Instant now, out long ttlMs) =>
+        !ArgumentText.TryInteger(arguments[2], out ttlMs) ? CommandErrors.NotInteger.ToArray()
+        : ttlMs < 0 || !ArgumentText.TryAdd(ttlMs, now.LatestMs, out _)
+            ? "ERR Invalid TTL value, must be >= 0"u8.ToArray()
+        : null;
+
     private static void OnRestore(ref WriteContext context)
     {
         CommandBuffer arguments = context.Arguments;
         TryParse(arguments, out Options options);
         using var value = new ByteWriter();
+        bool refusesUnknownVersions = context.Options.Commands.RefusesUnknownRdbVersions;
         if (context.IsLive && !options.Replaces)
-            context.Reply.Error("BUSYKEY Target key name already exists."u8);
-        else if (!ArgumentText.TryInteger(arguments[2], out long expiryMs))
-            context.Reply.Error(CommandErrors.NotInteger);
-        else if (expiryMs < 0 || !ArgumentText.TryAdd(expiryMs, context.Now.LatestMs, out _))
-            context.Reply.Error("ERR Invalid TTL value, must be >= 0"u8);
-        else if (!TryOpen(context, arguments[3], out DumpReader dump))
-            context.Reply.Error("ERR DUMP payload version or checksum are wrong"u8);
+            context.Reply.Error(BusyKeyError);
+        else if (TryParseTtl(arguments, context.Now, out long expiryMs) is { } error)
+            context.Reply.Error(error);
+        else if (!TryOpen(arguments[PayloadAt], context.ValueBytesMax, refusesUnknownVersions, out DumpReader dump))
+            context.Reply.Error(BadChecksumError);
         else if (!ValueDump.TryRead(ref dump, value, out RowKind kind))
             RefusePayload(context, dump.IsTooLong);
         else if (value.Length > context.ValueBytesMax)
@@ -126,26 +142,32 @@ internal static class DumpCommands
     }
 
     /// <summary>As in Redis 8, a checksum of zero means that the payload has none.</summary>
-    private static bool TryOpen(scoped in WriteContext context, ReadOnlySpan<byte> payload, out DumpReader dump)
+    public static bool TryOpen(
+        ReadOnlySpan<byte> payload, int expandedBytesMax, bool refusesUnknownVersions, out DumpReader dump)
     {
         if (payload.Length >= DumpReader.FooterBytes && !payload[^sizeof(ulong)..].ContainsAnyExcept((byte)0))
-            dump = new DumpReader(payload[..^DumpReader.FooterBytes], context.ValueBytesMax);
-        else if (!DumpReader.TryOpen(payload, context.ValueBytesMax, out dump))
+            dump = new DumpReader(payload[..^DumpReader.FooterBytes], expandedBytesMax);
+        else if (!DumpReader.TryOpen(payload, expandedBytesMax, out dump))
             return false;
         int version = BinaryPrimitives.ReadUInt16LittleEndian(payload[^DumpReader.FooterBytes..]);
-        return version is <= RedisVersionMax or ValkeyVersion || !context.Options.Commands.RefusesUnknownRdbVersions;
+        return version is <= RedisVersionMax or ValkeyVersion || !refusesUnknownVersions;
     }
+
+    /// <summary>The error for a payload that cannot be loaded.</summary>
+    public static string MalformedError(ReadOnlySpan<byte> payload) => ValueDump.UnsupportedType(payload) is { } type
+        ? $"{BadDataError}: Torc does not support {type}"
+        : BadDataError;
 
     private static void RefusePayload(scoped in WriteContext context, bool isTooLong)
     {
-        ReadOnlySpan<byte> payload = context.Arguments[3];
+        ReadOnlySpan<byte> payload = context.Arguments[PayloadAt];
         if (isTooLong)
             context.Reply.LimitError($"{CommandErrors.StringOverLimit}: RESTORE can create a value of "
                 + $"{context.ValueBytesMax} bytes; use torc import, or raise segment-bytes");
-        else if (ValueDump.UnsupportedType(payload) is { } unsupported)
-            context.Reply.LimitError($"ERR Bad data format: Torc does not support {unsupported}");
         else // a JSON document or Bloom filter that is over its limit fails to load like a malformed one
-            context.Reply.Error("ERR Bad data format", isLimit: ValueDump.TypeOf(payload) is ModuleType);
+            context.Reply.Error(
+                MalformedError(payload),
+                isLimit: ValueDump.TypeOf(payload) is ModuleType || ValueDump.UnsupportedType(payload) is not null);
     }
 
     private static void Store(ref WriteContext context, RowKind kind, ReadOnlySpan<byte> value, long expiryMs)

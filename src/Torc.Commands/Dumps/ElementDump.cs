@@ -147,16 +147,20 @@ internal static class ElementDump
             return PackedItems.TryReadListPack(dump.Text(), items);
         bool isValid = true;
         for (int left = dump.Count(); left > 0 && isValid && !dump.Failed; left--)
-        {
-            // 2 is a listpack node, and 1 is a plain node with one large element
-            bool isPacked = type == DumpType.ZipLists || dump.Number() == 2;
-            byte[] node = dump.Text();
-            if (!isPacked)
-                items.Add(node);
-            else
-                isValid = type == DumpType.ZipLists ? PackedItems.TryReadZipList(node, items) : PackedItems.TryReadListPack(node, items);
-        }
+            isValid = TryReadListNode(ref dump, type, items);
         return isValid;
+    }
+
+    /// <summary>Reads the elements of one node of a quicklist.</summary>
+    public static bool TryReadListNode(ref DumpReader dump, DumpType type, List<byte[]> items)
+    {
+        if (type == DumpType.ZipLists)
+            return PackedItems.TryReadZipList(dump.Text(), items);
+        // 2 is a listpack node, and 1 is a plain node with one large element
+        if (dump.Number() == 2)
+            return PackedItems.TryReadListPack(dump.Text(), items);
+        items.Add(dump.Text());
+        return true;
     }
 
     /// <summary>Reads a score stored as text. The lengths 254 and 255 stand for the infinities.</summary>

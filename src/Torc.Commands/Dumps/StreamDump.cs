@@ -33,10 +33,22 @@ internal static class StreamDump
         to.WriteByte((byte)type);
         List<int> blocks = stream.BlockCounts();
         DumpWriter.Number(to, (ulong)blocks.Count);
-        StreamEntries entries = stream.Entries(StreamId.Zero, StreamId.Max);
+        WriteBlocks(to, blocks, stream.Entries(StreamId.Zero, StreamId.Max));
+        WriteEnd(to, stream, type, wallMs);
+        return type;
+    }
+
+    /// <summary>Writes a listpack for each block, given the number of entries in each.</summary>
+    public static void WriteBlocks(ByteWriter to, List<int> counts, StreamEntries entries)
+    {
         using var list = new ListPackWriter();
-        foreach (int count in blocks)
+        foreach (int count in counts)
             WriteEntries(to, list, ref entries, count);
+    }
+
+    /// <summary>Writes everything after the listpacks.</summary>
+    public static void WriteEnd(ByteWriter to, in StreamView stream, DumpType type, long wallMs)
+    {
         DumpWriter.Number(to, (ulong)stream.Count);
         WriteId(to, stream.LastId);
         WriteId(to, stream.FirstId);
@@ -52,7 +64,6 @@ internal static class StreamDump
         }
         if (type >= DumpType.StreamWithProducers)
             WriteProducers(to, stream.Producers(wallMs));
-        return type;
     }
 
     public static bool TryRead(ref DumpReader dump, DumpType type, ByteWriter value)
@@ -128,7 +139,7 @@ internal static class StreamDump
     /// Chooses the oldest RDB type that can hold the stream. The idempotency counters are only statistics, so they
     /// alone do not require a newer type.
     /// </summary>
-    private static DumpType TypeOf(in StreamView stream, long wallMs)
+    public static DumpType TypeOf(in StreamView stream, long wallMs)
     {
         if (stream.HasReleasedEntries())
             return DumpType.StreamWithReleased;

@@ -24,9 +24,7 @@ internal static class GeoSubsetCommand
         Request request = context.NewRequest(Name);
         request.Arguments.Add(context.Arguments[keyAt]);
         NumberArgument.Add(request.Arguments, (ulong)form);
-        for (int at = 0; at < context.Arguments.Count; at++)
-            request.Arguments.Add(context.Arguments[at]);
-        context.Issue(request);
+        SubsetCommands.AskWithArguments(context, request, from: 0);
     }
 
     private static void OnRead(in ReadContext context)
@@ -53,9 +51,6 @@ internal static class GeoSubsetCommand
         using var packed = new ByteWriter();
         subset.Pack(packed);
         subset.Dispose();
-        if (packed.Length > FullValueLimit.BytesMax)
-            context.Reply.LimitError($"ERR the result has more than {FullValueLimit.BytesMax} bytes; add a COUNT");
-        else
-            SubsetCommands.Answer(context.Reply, RowKind.SortedSet, packed.Written);
+        SubsetCommands.Answer(context.Reply, RowKind.SortedSet, packed.Written, "add a COUNT");
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Torc.Commands.Collections;
+using Torc.Commands.Streaming;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Counters;
 using Torc.Node.Replication.Contracts;
@@ -244,7 +245,7 @@ internal static class HashCommands
 
     private static void OnGetAll(in ReadContext context)
     {
-        if (!context.TryElements(RowKind.Hash, out ElementReader fields))
+        if (!context.TryElements(RowKind.Hash, out ElementReader fields) || context.TryStreamAll(ElementShape.Map))
             return;
         context.Reply.MapHeader(fields.Count(), context.Request.Protocol);
         while (fields.MoveNext())
@@ -256,7 +257,7 @@ internal static class HashCommands
 
     private static void OnNames(in ReadContext context)
     {
-        if (!context.TryElements(RowKind.Hash, out ElementReader fields))
+        if (!context.TryElements(RowKind.Hash, out ElementReader fields) || context.TryStreamAll(ElementShape.Names))
             return;
         context.Reply.ArrayHeader(fields.Count());
         while (fields.MoveNext())
@@ -265,7 +266,7 @@ internal static class HashCommands
 
     private static void OnValues(in ReadContext context)
     {
-        if (!context.TryElements(RowKind.Hash, out ElementReader fields))
+        if (!context.TryElements(RowKind.Hash, out ElementReader fields) || context.TryStreamAll(ElementShape.Values))
             return;
         context.Reply.ArrayHeader(fields.Count());
         while (fields.MoveNext())

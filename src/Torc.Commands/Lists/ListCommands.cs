@@ -1,4 +1,5 @@
 using Torc.Commands.Collections;
+using Torc.Commands.Streaming;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
 using Torc.Core.Rows.Steps;
@@ -61,6 +62,8 @@ internal static class ListCommands
         if (!context.TryElements(RowKind.List, out ElementReader elements))
             return;
         var range = IndexRange.Of(context.Arguments, 2, elements.Remaining);
+        if (context.TryStreamRange(ElementShape.Names, range.Start, range.Count))
+            return;
         context.Reply.ArrayHeader(range.Count);
         elements.Skip(range.Start);
         for (int i = 0; i < range.Count && elements.MoveNext(); i++)

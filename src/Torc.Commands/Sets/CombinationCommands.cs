@@ -1,6 +1,8 @@
 using Torc.Commands.Collections;
+using Torc.Commands.Streaming;
 using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.Streaming;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -31,17 +33,39 @@ internal static class CombinationCommands
             new KeyPositions(0, 0, 0, NumKeysAt: 1),
             ["RO access"],
                 "Counts the members that are in every one of the sets, up to an optional limit.",
-                check: static (request, reply) => NumKeysArguments.CheckCardinality(request, reply)),
+                check: static (request, reply) => NumKeysArguments.CheckCardinality(request, reply))
+            with { LongCommand = static (steps, parts) => RunLong(steps, parts, Combination.Intersection, true) },
     ];
 
     private static CommandSpec Make(string name, string since, Combination combination, string summary) => MemberCommands.Family.Plan(
-        name, -2, since, "key [key ...]", () => new Plan(combination), KeyPositions.All, ["RO access"], summary, tips: CommandTips.AnyOrder);
+        name, -2, since, "key [key ...]", () => new Plan(combination), KeyPositions.All, ["RO access"], summary,
+        tips: CommandTips.AnyOrder) with
+    {
+        LongCommand = (steps, parts) => RunLong(steps, parts, combination),
+    };
 
     private static CommandSpec Store(string name, Combination combination, string keyFlags, string summary) => MemberCommands.Family.Plan(
         name, -3, "1.0.0", "destination key [key ...]", () => new Plan(combination, isStoring: true), StoreKeys, [keyFlags, "RO access"], summary, isWrite: true) with
     {
         IsTransaction = static _ => true,
+        LongCommand = (steps, parts) => RunLong(steps, parts, combination),
     };
+
+    /// <summary>Continues a command that has a long source, by merging its sources in name order.</summary>
+    private static IEnumerable<PlanStep> RunLong(
+        PlanSteps steps, IReadOnlyList<byte[]> parts, Combination combination, bool isCounting = false)
+    {
+        CollectionSource[] sources = [.. parts.Select(part => new CollectionSource(steps, part))];
+        if (Array.Exists(sources, static source => source.Kind is not (RowKind.None or RowKind.Set)))
+            yield return steps.Fail(CommandErrors.WrongType);
+        var members = new MemberMerge(steps, sources, combination);
+        Request call = steps.Context.Call;
+        yield return PlanStep.Run(
+            isCounting ? ComputedReply.Count(steps, members, RowKind.Set, NumKeysArguments.LimitOf(call.Arguments))
+            : call.Spec.IsWrite
+                ? ComputedReply.Store(steps, 1, CollectionSource.VersionsOf(sources, 2), RowKind.Set, members)
+            : ComputedReply.SendSet(steps, members));
+    }
 
     private sealed class Plan(Combination combination, bool isStoring = false, bool isCounting = false) : CollectionsPlan
     {

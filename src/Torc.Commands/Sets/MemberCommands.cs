@@ -1,5 +1,6 @@
 using System.Buffers;
 using Torc.Commands.Collections;
+using Torc.Commands.Streaming;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -109,7 +110,7 @@ internal static class MemberCommands
 
     private static void OnMembers(in ReadContext context)
     {
-        if (!context.TryElements(RowKind.Set, out ElementReader members))
+        if (!context.TryElements(RowKind.Set, out ElementReader members) || context.TryStreamAll(ElementShape.Set))
             return;
         context.Reply.SetHeader(members.Remaining, context.Request.Protocol);
         int start = context.Reply.Length, count = members.Remaining;

@@ -34,12 +34,18 @@ internal static class MergeCommands
         ScoreCommands.Family.Plan("zintercard", -3, "7.0.0", Keys + " [LIMIT limit]",
             static () => new Plan(Combination.Intersection, 1, isCounting: true), SourceKeys, ["RO access"],
             "Counts the members that are in every one of the sorted sets, up to an optional limit.",
-            check: static (request, reply) => NumKeysArguments.CheckCardinality(request, reply)),
+            check: static (request, reply) => NumKeysArguments.CheckCardinality(request, reply))
+            with { LongCommand = LongMerges.Count },
         ScoreCommands.Family.Plan("zrangestore", -5, "6.2.0",
             "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
             static () => new RangePlan(), KeyPositions.Two, ["OW update", "RO access"],
             "Like ZRANGE, but writes the result to the destination key.",
-            isWrite: true, check: CheckRange) with { EventsOfPlan = PlanEvents.OnFirstKey, IsTransaction = static _ => true },
+            isWrite: true, check: CheckRange) with
+        {
+            EventsOfPlan = PlanEvents.OnFirstKey,
+            IsTransaction = static _ => true,
+            LongCommand = LongMerges.StoreRange,
+        },
         ScoreCommands.Family.Plan("zmpop", -4, "7.0.0", Keys + " <MIN | MAX> [COUNT count]",
             static () => new MultiPopPlan(
                 static arguments => arguments[MultiPopPlan.DirectionAt(arguments)].Is("MIN"u8) ? "zpopmin" : "zpopmax",
@@ -53,13 +59,17 @@ internal static class MergeCommands
 
     private static CommandSpec Make(string name, string syntax, Combination combination, string summary) => ScoreCommands.Family.Plan(
         name, -3, "6.2.0", syntax, () => new Plan(combination, 1), SourceKeys, ["RO access"], summary,
-        check: (request, reply) => MergeOptions.Accepts(request, 1, combination, reply));
+        check: (request, reply) => MergeOptions.Accepts(request, 1, combination, reply)) with
+    {
+        LongCommand = (steps, parts) => LongMerges.Merge(steps, parts, combination),
+    };
 
     private static CommandSpec Store(string name, string since, string syntax, Combination combination, string summary) => ScoreCommands.Family.Plan(
         name, -4, since, "destination " + syntax, () => new Plan(combination, 2), StoreKeys, ["OW update", "RO access"], summary, isWrite: true,
         check: (request, reply) => MergeOptions.Accepts(request, 2, combination, reply)) with
     {
         IsTransaction = static _ => true,
+        LongCommand = (steps, parts) => LongMerges.Merge(steps, parts, combination),
     };
 
     private static bool CheckRange(Request request, ByteWriter reply)
@@ -97,7 +107,7 @@ internal static class MergeCommands
             if (!isCounting)
                 MergeOptions.TryParse(context.Arguments, numKeysAt, combination, isStoring: numKeysAt == 2, out options);
             var result = new ElementTable(RowKind.SortedSet, default, 0);
-            int[] order = OrderOf(rows);
+            int[] order = MergeOptions.OrderOf(combination, rows.Length, CountOf);
             for (int i = 0; i < order.Length; i++)
                 ApplySet(ref result, rows[order[i]], i, isCounting ? 1 : options.Weight(context.Arguments, order[i]), options);
             using var packed = new ByteWriter();
@@ -115,16 +125,6 @@ internal static class MergeCommands
             else
                 RangeCommands.Answer(context.Reply, new ElementReader(RowKind.SortedSet, packed.Written, 0), count, options.WithScores, context.Call.Protocol);
             context.Finish();
-        }
-
-        /// <summary>
-        /// Orders the sets from smallest to largest, as Redis does, because the order affects rounding and sums of
-        /// infinities.
-        /// </summary>
-        private int[] OrderOf(FetchedValue?[] rows)
-        {
-            IEnumerable<int> order = Enumerable.Range(0, rows.Length);
-            return [.. combination == Combination.Difference ? order : order.OrderBy(CountOf)];
         }
 
         private void ApplySet(ref ElementTable result, FetchedValue? row, int setIndex, double weight, in MergeOptions options)

@@ -77,6 +77,16 @@ internal struct MergeOptions
         return true;
     }
 
+    /// <summary>
+    /// Orders the sources from smallest to largest, as Redis does, because the order affects rounding and sums of
+    /// infinities.
+    /// </summary>
+    public static int[] OrderOf(Combination combination, int sources, Func<int, long> countOf)
+    {
+        IEnumerable<int> order = Enumerable.Range(0, sources);
+        return [.. combination == Combination.Difference ? order : order.OrderBy(countOf)];
+    }
+
     /// <summary>Returns the weight of the source key with the given index.</summary>
     public readonly double Weight(CommandBuffer arguments, int key)
     {

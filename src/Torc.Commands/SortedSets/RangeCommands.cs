@@ -1,3 +1,4 @@
+using Torc.Commands.Streaming;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Contracts;
@@ -83,6 +84,9 @@ internal static class RangeCommands
             return;
         MemberRange.TryParse(context.Arguments, 2, by, isReversed, isZRange, out MemberRange range);
         (int first, int count) = range.Locate(members);
+        ElementShape shape = range.WithScores ? ElementShape.Pairs : ElementShape.Names;
+        if (context.TryStreamRange(shape, first, count, range.IsReversed))
+            return;
         RespProtocol protocol = context.Request.Protocol;
         if (!range.IsReversed)
         {

@@ -1,7 +1,9 @@
 using Torc.Commands.Collections;
+using Torc.Commands.Streaming;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.Streaming;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -27,6 +29,7 @@ internal static class SortCommand
         Arity = -2,
         Kind = CommandKind.Plan,
         MakePlan = () => new Plan(mayStore),
+        LongCommand = LongSort.Run,
         IsTransaction = mayStore
             ? static arguments => SortOptions.TryParse(arguments, mayStore: true, out SortOptions options).IsEmpty
             && options.StoreAt > 0
@@ -102,6 +105,9 @@ internal static class SortCommand
                 case Step.ReadKey when _readsWindow:
                     SortWindowCommand.Ask(context);
                     break;
+                case Step.ReadKey when LongSort.Applies(context, _options):
+                    CollectionSource.Ask(context, context.Arguments[1], isByName: false);
+                    break;
                 case Step.ReadKey:
                     FetchedValue.Fetch(context, context.Arguments[1], context.Call.ReadLevel);
                     break;
@@ -122,7 +128,9 @@ internal static class SortCommand
 
         protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
-            if (_step == Step.ReadKey)
+            if (ReplyHandle.Is(reply))
+                HandOver(context, reply);
+            else if (_step == Step.ReadKey)
                 LoadElements(context, FetchedValue.From(reply));
             else if (_step is Step.ReadWeights or Step.ReadGetValues && !ReplyReader.IsError(reply) && !ReplyReader.IsNull(reply))
                 _found[part] = ReplyReader.BulkOf(reply).ToArray();
@@ -148,6 +156,13 @@ internal static class SortCommand
             Begin(context, parts);
         }
 
+        private static void HandOver(PlanContext context, ReadOnlySpan<byte> handle)
+        {
+            Handover.Begin(context.Reply);
+            context.Reply.WriteBlob(handle);
+            context.Finish();
+        }
+
         private void LoadElements(PlanContext context, FetchedValue? row)
         {
             if (row is null)
@@ -169,7 +184,7 @@ internal static class SortCommand
         {
             if (!TrySort())
             {
-                context.Reply.Error("ERR One or more scores can't be converted into double"u8);
+                context.Reply.Error(LongSort.NotNumberError);
                 context.Finish();
                 return;
             }

@@ -24,13 +24,8 @@ internal static class SortWindowCommand
     public static bool Applies(PlanContext context, SortOptions options) =>
         options is { Count: >= 0, By: null } && context.Session.View.Map!.Level >= ClusterLevel.SortWindows;
 
-    public static void Ask(PlanContext context)
-    {
-        Request request = context.NewRequest(Name);
-        for (int at = 1; at < context.Arguments.Count; at++)
-            request.Arguments.Add(context.Arguments[at]);
-        context.Issue(request);
-    }
+    public static void Ask(PlanContext context) =>
+        SubsetCommands.AskWithArguments(context, context.NewRequest(Name), from: 1);
 
     private static void OnRead(in ReadContext context)
     {
@@ -46,10 +41,7 @@ internal static class SortWindowCommand
         ElementWriter.WriteHeader(packed, window.Count);
         foreach (byte[] element in window)
             ElementWriter.WriteBytes(packed, element);
-        if (packed.Length > FullValueLimit.BytesMax)
-            context.Reply.LimitError($"ERR the result has more than {FullValueLimit.BytesMax} bytes; lower the LIMIT");
-        else
-            SubsetCommands.Answer(context.Reply, RowKind.List, packed.Written);
+        SubsetCommands.Answer(context.Reply, RowKind.List, packed.Written, "lower the LIMIT");
     }
 
     private static List<byte[]> Slice(ElementReader elements, SortOptions options)

@@ -60,8 +60,11 @@ internal static class EntryRangeCommands
             return;
         StreamEntries entries = stream.Entries(options.From, options.To);
         int countMax = StreamReplies.LimitOf(options.Count ?? 0);
+        var range = new EntryRange(options.From, options.To, countMax, isReversed);
         if (context.IsLive && options.Count == 0)
             context.Reply.NullArray(context.Request.Protocol);
+        else if (range.IsLong(context, stream))
+            range.Stream(context, stream, prefix: []);
         else if (isReversed)
             AnswerBackwards(context.Reply, stream.Backwards(options.From, options.To), entries.CountUpTo(countMax));
         else

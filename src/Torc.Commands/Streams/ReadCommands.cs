@@ -30,6 +30,7 @@ internal static class ReadCommands
             Categories = ["read", "stream", "slow", "blocking"],
             KindFor = static arguments => KindOf(arguments, 1, CommandKind.Read),
             OnRead = OnRead,
+            LongCommand = static (steps, parts) => steps.Output.Relay(parts, ReadPlan.OuterHeaderBytes),
         },
         EntryCommands.Family.Plan("xreadgroup", -7, "5.0.0",
             $"GROUP group consumer {CommonOptions} [CLAIM min-idle-time] [NOACK] {Keys}",
@@ -91,8 +92,16 @@ internal static class ReadCommands
             return;
         }
         int start = context.Reply.Length;
+        var range = new EntryRange(after.Next, StreamId.Max, StreamReplies.LimitOf(options.Count));
+        if (range.IsLong(context, stream))
+        {
+            using var prefix = new ByteWriter();
+            BeginAnswer(context.Request, prefix, options);
+            range.Stream(context, stream, prefix.Written.ToArray());
+            return;
+        }
         BeginAnswer(context.Request, context.Reply, options);
-        context.Reply.Entries(stream.Entries(after.Next, StreamId.Max), StreamReplies.LimitOf(options.Count), start);
+        context.Reply.Entries(stream.Entries(range.From, range.To), range.CountMax, start);
     }
 
     /// <summary>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.Streaming;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -13,6 +14,9 @@ namespace Torc.Commands.Streams;
 /// </summary>
 internal sealed class ReadPlan : PartsPlan
 {
+    /// <summary>The length of the array or map header with which the reply for a single stream begins.</summary>
+    public const int OuterHeaderBytes = 4;
+
     private ReadOptions _options;
     private PartReplies _replies = null!;
     private byte[]? _error;
@@ -75,6 +79,7 @@ internal sealed class ReadPlan : PartsPlan
         request.Arguments.Add("STREAMS"u8);
         request.Arguments.Add(key);
         request.Arguments.Add(arguments[_options.KeysAt + _options.KeyCount + part]);
+        request.Streaming = context.MayHandOver ? ReplyStreaming.Accepted : ReplyStreaming.Never;
         context.Issue(request, request.Arguments.Count - 2);
     }
 
@@ -114,18 +119,44 @@ internal sealed class ReadPlan : PartsPlan
             context.Reply.Write(_error);
         else if (count == 0)
             context.Reply.NullArray(context.Call.Protocol);
-        else if (context.Call.Protocol == RespProtocol.Resp3)
-            context.Reply.MapHeader(count, RespProtocol.Resp3);
+        else if (Enumerable.Range(0, _replies.Count).Any(part => ReplyHandle.Is(_replies[part])))
+            HandOver(context, count);
         else
-            context.Reply.ArrayHeader(count);
+            WriteStreams(context, count);
+        _replies.Release();
+        context.Finish();
+    }
+
+    private static void WriteHeader(ByteWriter to, int count, RespProtocol protocol)
+    {
+        if (protocol == RespProtocol.Resp3)
+            to.MapHeader(count, protocol);
+        else
+            to.ArrayHeader(count);
+    }
+
+    private void WriteStreams(PlanContext context, int count)
+    {
+        WriteHeader(context.Reply, count, context.Call.Protocol);
         for (int part = 0; part < _replies.Count; part++)
         {
             if (HasEntries(part))
-                // Skip the outer header of the single-stream reply.
-                context.Reply.Write(_replies[part][(_replies[part].IndexOf("\r\n"u8) + 2)..]);
+                context.Reply.Write(_replies[part][OuterHeaderBytes..]);
         }
-        _replies.Release();
-        context.Finish();
+    }
+
+    /// <summary>Lists the parts of a reply in which the entries of some streams have yet to be fetched.</summary>
+    private void HandOver(PlanContext context, int count)
+    {
+        using var header = new ByteWriter();
+        WriteHeader(header, count, context.Call.Protocol);
+        Handover.Begin(context.Reply);
+        context.Reply.WriteBlob(header.Written);
+        for (int part = 0; part < _replies.Count; part++)
+        {
+            if (HasEntries(part))
+                context.Reply.WriteBlob(_replies[part][(ReplyHandle.Is(_replies[part]) ? 0 : OuterHeaderBytes)..]);
+        }
     }
 
     /// <summary>Validates the IDs. As in Redis, the first stream with a problem determines the error.</summary>

@@ -23,13 +23,16 @@ internal sealed class StreamType() : DataType(RowKind.Stream, "stream")
 
     public override ReadOnlySpan<byte> EncodingOf(scoped in RowView row, long wallMs) => "stream"u8;
 
+    /// <summary>The oldest RDB version that has a type.</summary>
+    public static ushort VersionOf(DumpType type) => type switch
+    {
+        DumpType.StreamWithReleased => ReleasedDumpVersion,
+        DumpType.StreamWithProducers => ProducersDumpVersion,
+        _ => StreamDumpVersion,
+    };
+
     public override ushort Dump(ByteWriter to, ReadOnlySpan<byte> value, long wallMs) =>
-        StreamDump.Write(to, value, wallMs) switch
-        {
-            DumpType.StreamWithReleased => ReleasedDumpVersion,
-            DumpType.StreamWithProducers => ProducersDumpVersion,
-            _ => StreamDumpVersion,
-        };
+        VersionOf(StreamDump.Write(to, value, wallMs));
 
     public override bool TryLoad(ref DumpReader dump, DumpType type, ByteWriter value) =>
         StreamDump.TryRead(ref dump, type, value);

@@ -17,7 +17,7 @@ namespace Torc.Commands.Types;
 internal abstract class DataType(RowKind kind, string name)
 {
     /// <summary>The RDB version of Redis 5, the oldest that DUMP writes.</summary>
-    protected const ushort Redis5DumpVersion = 9;
+    public const ushort Redis5DumpVersion = 9;
 
     public RowKind Kind => kind;
 

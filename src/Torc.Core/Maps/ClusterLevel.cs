@@ -303,6 +303,11 @@ public static class ClusterLevel
     /// <summary>From this level on the checkpoint of a paged row can include part of a change.</summary>
     public const byte PartialPatches = 10;
 
+    /// <summary>
+    /// From this level on a replica can answer a read with a cursor, which returns the reply in pieces.
+    /// </summary>
+    public const byte StreamedReplies = 10;
+
     /// <summary>From this level on a replica applies the LIMIT of a SORT.</summary>
     public const byte SortWindows = 10;
 

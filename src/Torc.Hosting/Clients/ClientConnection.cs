@@ -46,6 +46,9 @@ internal sealed class ClientConnection : IRequestSource
     /// <summary>A client that reads nothing for this long may be writing a whole pipeline first.</summary>
     private const long WritesFirstMicros = 500 * Instant.MicrosPerMs;
 
+    /// <summary>A streamed reply pauses until the next tick while more output than this is unsent.</summary>
+    private const long StreamedBytesMax = 4 << 20;
+
     /// <summary>Pub/sub messages are passed to the sender in batches of about this size.</summary>
     private const int SendBatchBytes = 32 * 1024;
 
@@ -95,6 +98,7 @@ internal sealed class ClientConnection : IRequestSource
         Loop = (connection.Features.Get<IConnectionSocketFeature>() as LoopSocket)?.Loop;
         _sender = new PipeSender(connection.Transport.Output, Math.Max(limits.ReplyBytes, WaitingBytesMax), End, OnCaughtUp);
         _account = new ClientAccount(budget, session, _sender, UpdateAccount);
+        session.OutputProbe = ProbeOutput;
     }
 
     internal long Id => _session.Id;
@@ -444,6 +448,13 @@ internal sealed class ClientConnection : IRequestSource
             ThreadPool.QueueUserWorkItem(static connection => connection.Finish(), this, preferLocal: false);
         _memcached?.OnDelivered(now);
     }
+
+    /// <summary>
+    /// A client whose input is waiting may be writing a whole pipeline before it reads, so it gets its full allowance.
+    /// </summary>
+    private OutputState ProbeOutput() => _sender.HasEnded ? OutputState.Closed
+        : _sender.UnsentBytes > StreamedBytesMax && (UnreadBytes == 0 || _sender.HasBackpressure) ? OutputState.Full
+        : OutputState.Ready;
 
     private bool TakesCommands => _memcached?.TakesCommands ?? _session.TakesCommands;
 

@@ -45,8 +45,10 @@ public sealed class PagedCostTests
             "ZINTERSTORE out 2 zfew zset", "ZRANGE out 0 -1 WITHSCORES", "ZRANGESTORE out zset 5000 5002",
             "ZRANGE out 0 -1 WITHSCORES", "ZRANGESTORE out zset (900 -inf BYSCORE REV LIMIT 2 3", "ZRANGE out 0 -1",
             "ZRANGESTORE out zset 5 1", "EXISTS out", "ZRANGESTORE out set 0 1");
-        CheckRefused(
-            "SINTER set set", "SUNION set few", "SDIFF set few", "ZRANGESTORE out zset 0 -1", "SORT set ALPHA");
+        foreach (string command in (string[])[
+            "SINTERCARD 2 set set", "SUNIONSTORE out set few", "SDIFFSTORE out set few", "ZRANGESTORE out zset 0 -1",
+            "SORT set ALPHA"])
+            RunOnBoth(command);
     }
 
     /// <summary>The reference node is at a cluster level that sorts the whole collection.</summary>

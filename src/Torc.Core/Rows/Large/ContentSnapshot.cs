@@ -12,9 +12,9 @@ public sealed class ContentSnapshot : IDisposable
 {
     private LargeContent? _content;
 
-    internal ContentSnapshot(LargeContent content)
+    internal ContentSnapshot(LargeContent content, ContentRange? range = null)
     {
-        Pieces = content.Freeze();
+        Pieces = range is { } part ? content.Freeze(part) : content.Freeze();
         _content = content;
         content.OpenSnapshots++;
     }

@@ -44,6 +44,13 @@ internal abstract class LargeContent
     /// <summary>Returns all bytes, in pieces that are copied on write while there are snapshots.</summary>
     public virtual List<ReadOnlyMemory<byte>> Freeze() => throw NotInMemory();
 
+    /// <summary>Freezes a range. Content that is not in pages supports only its whole range.</summary>
+    public virtual List<ReadOnlyMemory<byte>> Freeze(ContentRange range)
+    {
+        Check.That(range.Length == Length);
+        return Freeze();
+    }
+
     public virtual void Replace(long offset, long removed, ReadOnlySpan<byte> added) => throw NotInMemory();
 
     /// <summary>The bytes from an offset to the end of its page.</summary>

@@ -123,6 +123,8 @@ internal sealed class LargeElements : ElementContent
 
     public override List<ReadOnlyMemory<byte>> Freeze() => _tree.Freeze(_pages.Count);
 
+    public override List<ReadOnlyMemory<byte>> Freeze(ContentRange range) => _tree.Freeze(range);
+
     /// <summary>Returns a copy of a hash or a set in <see cref="NameOrder"/>.</summary>
     public LargeElements OrderByName()
     {

@@ -94,6 +94,8 @@ internal sealed class LargeStream : BlockContent
 
     public override List<ReadOnlyMemory<byte>> Freeze() => _tree.Freeze(_tree.Count);
 
+    public override List<ReadOnlyMemory<byte>> Freeze(ContentRange range) => _tree.Freeze(range);
+
     public override void Replace(long offset, long removed, ReadOnlySpan<byte> added) =>
         ReplaceBytes((int)offset, (int)removed, added);
 

@@ -54,7 +54,8 @@ public static class NameOrder
 
     internal static void WriteHeader(ByteWriter to, int count) => Varint.Write(to, ((ulong)count << 1) | HeaderFlag);
 
-    internal static ulong SortKeyOf(ReadOnlySpan<byte> name)
+    /// <summary>The number by which names are ordered. The names themselves break ties.</summary>
+    public static ulong SortKeyOf(ReadOnlySpan<byte> name)
     {
         ulong hash = StableHash.Hash64(name);
         ulong rest = (hash >> 32) & ((1UL << BucketShift) - 1);

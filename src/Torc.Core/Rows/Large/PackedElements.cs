@@ -17,4 +17,21 @@ public static class PackedElements
         reader.MoveNext();
         return reader;
     }
+
+    /// <summary>Takes the first element off the bytes. Returns false if they end before it does.</summary>
+    public static bool TryTake(RowKind kind, scoped ref ReadOnlySpan<byte> packed, out ElementReader element)
+    {
+        int length = FirstLength(kind, packed);
+        element = length == 0 ? default : Read(kind, packed[..length]);
+        packed = packed[length..];
+        return length > 0;
+    }
+
+    /// <summary>Counts whole elements.</summary>
+    public static int Count(RowKind kind, ReadOnlySpan<byte> packed)
+    {
+        bool areWhole = PackedElement.TryCount(kind, packed, out int count);
+        Check.That(areWhole);
+        return count;
+    }
 }

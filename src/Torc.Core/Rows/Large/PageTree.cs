@@ -100,6 +100,20 @@ internal sealed class PageTree(RowKind kind)
         return pieces;
     }
 
+    /// <summary>Like the other overload, for the bytes in a range.</summary>
+    public List<ReadOnlyMemory<byte>> Freeze(ContentRange range)
+    {
+        List<ReadOnlyMemory<byte>> pieces = [];
+        int at = (int)range.Start, left = (int)range.Length;
+        for (Page? page = left == 0 ? null : AtOffset(ref at); left > 0; page = Next(page))
+        {
+            pieces.Add(page!.Freeze().Slice(at, Math.Min(page.Length - at, left)));
+            left -= pieces[^1].Length;
+            at = 0;
+        }
+        return pieces;
+    }
+
     /// <summary>Returns the number of elements and bytes before a page.</summary>
     public static (int Rank, int Offset) PositionOf(Page page)
     {

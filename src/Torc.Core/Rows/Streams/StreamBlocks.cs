@@ -45,6 +45,15 @@ internal readonly ref struct StreamBlocks
 
     public StreamBlock At(long start) => new(_large is null ? _packed[(int)start..] : _large.BytesFrom(start), start);
 
+    /// <summary>The number of entries in each block.</summary>
+    public List<int> EntryCounts()
+    {
+        List<int> counts = [];
+        for (long start = 0; start < Length; start = At(start).End)
+            counts.Add(At(start).Count);
+        return counts;
+    }
+
     /// <summary>Returns the last block whose first ID is at most the given ID, or else the first block.</summary>
     public long Find(StreamId id)
     {

@@ -15,7 +15,11 @@ public ref struct StreamFields
         _names = new PackedParts(names);
         _values = new PackedParts(values);
         Remaining = _names.ReadCount();
+        PackedBytes = names.Length + values.Length;
     }
+
+    /// <summary>The stored size of all names and values.</summary>
+    public int PackedBytes { get; }
 
     /// <summary>Fields not visited yet.</summary>
     public int Remaining { get; private set; }

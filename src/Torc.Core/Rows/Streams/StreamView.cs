@@ -63,13 +63,7 @@ public readonly ref struct StreamView
     public int Count => _header.Count;
 
     /// <summary>The number of entries in each block.</summary>
-    public List<int> BlockCounts()
-    {
-        List<int> counts = [];
-        for (long start = 0; start < Blocks.Length; start = Blocks.At(start).End)
-            counts.Add(Blocks.At(start).Count);
-        return counts;
-    }
+    public List<int> BlockCounts() => Blocks.EntryCounts();
 
     /// <summary>The number of entries that were ever added.</summary>
     public long EntriesAdded => _header.EntriesAdded;

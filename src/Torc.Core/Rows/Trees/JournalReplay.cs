@@ -53,7 +53,7 @@ public sealed class JournalReplay
     /// <summary>A change has failed halfway, so the trees must be reopened (<see cref="LargeRow.Reopen"/>).</summary>
     public bool IsBroken => Value.IsBroken;
 
-    internal INodeSource Source { get; }
+    public INodeSource Source { get; }
 
     /// <summary>The chunk that continues the backlog, and the offset in it to pass to <see cref="AddBytes"/>.</summary>
     public (ChunkId Chunk, int Offset) NextChunk(ChunkManifest journal) => journal.Locate(PositionIn(journal))!.Value;

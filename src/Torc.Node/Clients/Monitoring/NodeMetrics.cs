@@ -1,5 +1,4 @@
 using Torc.Node.Clients.Sessions;
-using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 
 namespace Torc.Node.Clients.Monitoring;
@@ -73,7 +72,7 @@ public sealed class NodeMetrics
         if (isSlow && !spec.Has(CommandTraits.LongPoll))
             SlowLog.Observe(session, request, micros, now);
         LargeRequests.Observe(session, request, request.Arguments.ArgumentBytes, now);
-        long streamedBytes = request.Plan?.Plan is ChunkedGetPlan get ? get.SentBytes : 0;
+        long streamedBytes = request.Plan?.StreamedBytes ?? 0;
         LargeReplies.Observe(session, request, streamedBytes + reply.Length, now);
         _tracer?.Answered(new AnsweredCommand(
             spec, micros, now, isSlow && !spec.Has(CommandFlags.Blocking), session.Keyspace, session.Address), reply);

@@ -86,7 +86,7 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     internal PlanContext(Session session, Request call, CommandPlan plan, ISubrequestSink parts)
         : this(session, call, plan) => _parts = parts;
 
-    internal CommandPlan Plan { get; } = plan;
+    internal CommandPlan Plan { get; private set; } = plan;
 
     internal bool IsExclusive { get; } = plan.IsExclusive(call.Arguments);
 
@@ -106,6 +106,16 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
 
     /// <summary>Whether the command runs for another one, as it does between MULTI and EXEC or in a script.</summary>
     internal bool IsNested => _parts is not null;
+
+    /// <summary>
+    /// Whether the plan may accept reply handles, and end with a <see cref="Streaming.Handover"/>. A command in MULTI
+    /// or a script may not, nor may one whose reply is recorded with a request ID.
+    /// </summary>
+    internal bool MayHandOver => (IsOwnTransaction || (Call.CommandSequence > 0 && !Session.IsGuest))
+        && Call.RequestId.IsNone && Call.Spec.LongCommand is not null && Session.AcceptsStreamedReplies;
+
+    /// <summary>The bytes of the reply that went directly to the connection's output.</summary>
+    internal long StreamedBytes { get; set; }
 
     public Session Session { get; } = session;
 
@@ -200,6 +210,16 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     {
         Finished = true;
         ReleaseMemory();
+    }
+
+    /// <summary>Discards the reply of the finished plan, and starts another for the same command.</summary>
+    internal void ContinueWith(CommandPlan next)
+    {
+        Plan = next;
+        Finished = false;
+        HasCommitted = false;
+        Reply.Dispose();
+        next.Start(this);
     }
 
     internal void ReleaseMemory()

@@ -23,6 +23,14 @@ internal sealed class FetchedValue
     /// </summary>
     public FetchedValue(RowKind kind, ReadOnlySpan<byte> value) => (Kind, _value) = (kind, value.ToArray());
 
+    /// <summary>Creates a new value that has an expiry time, or is the manifest of chunks that are stored.</summary>
+    public FetchedValue(RowKind kind, ReadOnlySpan<byte> value, long expiryMs, bool isManifest)
+        : this(kind, value)
+    {
+        _expiresAtMs = (ulong)expiryMs;
+        _isManifest = isManifest;
+    }
+
     private FetchedValue(FetchedValue other, ReadOnlySpan<byte> value)
         : this(other.Kind, value) => _expiresAtMs = other._expiresAtMs;
 

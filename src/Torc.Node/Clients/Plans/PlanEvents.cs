@@ -1,3 +1,4 @@
+using Torc.Node.Clients.Streaming;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
@@ -25,7 +26,8 @@ internal static class PlanEvents
         KeyEventKinds wanted = plan.Session.Node.Broker.WantedEvents;
         if (wanted == KeyEventKinds.None || plan.Call.Spec.EventsOfPlan is not { } eventsOf)
             return;
-        if (ReplyReader.IsError(plan.Reply.Written) || plan.Reply.Written.SequenceEqual(":0\r\n"u8))
+        ReadOnlySpan<byte> reply = plan.Reply.Written;
+        if (ReplyReader.IsError(reply) || reply.SequenceEqual(":0\r\n"u8) || Handover.Is(reply))
             return;
         foreach ((string name, int keyAt, byte? database) in eventsOf(plan.Call))
         {

@@ -3,6 +3,7 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.Streaming;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.ActiveActive;
@@ -97,7 +98,8 @@ internal static class CommandGate
         if (request.Spec.MinClusterLevel > 0 && !TryAdmitAtClusterLevel(request, map, reply))
             return false;
         return IsWellFormed(session, request, reply)
-            && (request.Arguments.BytesWithOverhead < session.Node.SingleRecordCommandBytes
+            && (SteppedPlan.TryAdmit(session, request)
+            || request.Arguments.BytesWithOverhead < session.Node.SingleRecordCommandBytes
             || ChunkedSetPlan.TryAdmit(session, request, reply));
     }
 

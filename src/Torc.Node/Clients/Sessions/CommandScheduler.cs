@@ -15,6 +15,7 @@ using Torc.Core.Rows.Chunks;
 using Torc.Node.Clients.Feeds;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.PubSub;
+using Torc.Node.Clients.Streaming;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
@@ -419,6 +420,17 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         FinishIfDone(plan);
     }
 
+    /// <summary>Resumes a streamed reply whose turn may have come. Returns true if the command has finished.</summary>
+    public bool TryFinishStreamedReply()
+    {
+        if (!commands.TryPeek(out Request? head) || head.Plan is not { Finished: false, Plan: SteppedPlan stepped } plan
+            || !stepped.HasStarted)
+            return false;
+        stepped.Resume();
+        FinishIfDone(plan);
+        return plan.Finished;
+    }
+
     /// <summary>Drops all waiting commands when the session closes.</summary>
     public void Close()
     {
@@ -433,7 +445,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
 
     /// <summary>
     /// Handles the reply to a command, or to a request of its plan. A chunk manifest in place of a reply stands for a
-    /// large string, whose chunks <see cref="ChunkedGetPlan"/> then fetches.
+    /// large string, whose chunks <see cref="ChunkedGetPlan"/> then fetches. A handle stands for a streamed reply.
     /// </summary>
     public void Deliver(Request request, ReadOnlySpan<byte> reply)
     {
@@ -441,9 +453,11 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         {
             Deliver(request, call, ChunkManifest.IsManifest(reply) ? ChunkedGetPlan.TooLongError : reply);
         }
-        else if (ChunkManifest.IsManifest(reply))
+        else if (ChunkManifest.IsManifest(reply) || ReplyHandle.Is(reply))
         {
-            var plan = request.Plan = new PlanContext(session, request, new ChunkedGetPlan(reply));
+            var plan = request.Plan = new PlanContext(session, request, ReplyHandle.Is(reply)
+                ? new SteppedPlan(ReplyOutput.Relay, [reply.ToArray()])
+                : new ChunkedGetPlan(reply));
             plan.Plan.Start(plan);
             FinishIfDone(plan);
         }
@@ -511,6 +525,12 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             Check.That(plan.Outstanding > 0 || plan.Plan.IsAnsweredByHost);
             return;
         }
+        if (Handover.Is(plan.Reply.Written))
+        {
+            plan.ContinueWith(new SteppedPlan(plan.Call.Spec.LongCommand!, Handover.PartsOf(plan.Reply.Written)));
+            FinishIfDone(plan);
+            return;
+        }
         if (plan.IsExclusive)
         {
             IsStalled = false;
@@ -524,7 +544,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             return;
         }
         // These plans publish their notifications when they commit.
-        if (plan.Plan is not (MultiKeyPlan or SnapshotReadPlan or BlockingPlan
+        if (plan.Plan is not (MultiKeyPlan or SnapshotReadPlan or BlockingPlan or SteppedPlan
             or ValueMovePlan { HasBecomeTransaction: true }))
             PlanEvents.Publish(plan);
         if (plan.LogWaitPart < 0)

@@ -210,6 +210,19 @@ public sealed class Session
     /// <summary>Bytes for the client, in order. The host sends and clears them.</summary>
     public ByteWriter Output { get; } = new(4096);
 
+    /// <summary>
+    /// Lets the host pace streamed replies by how fast the client reads. Without it, the output is always ready.
+    /// </summary>
+    public Func<OutputState>? OutputProbe { internal get; set; }
+
+    /// <summary>Whether a streamed reply has failed halfway, so that nothing more may be sent.</summary>
+    public bool IsReplyCut { get; private set; }
+
+    /// <summary>The number of running commands that stream their reply or prepare a large value.</summary>
+    internal int SteppedPlans { get; set; }
+
+    internal bool AcceptsStreamedReplies => Background is null && View.Map?.Level >= ClusterLevel.StreamedReplies;
+
     /// <summary>The number of commands in flight. At the limit, <see cref="Receive"/> accepts no input.</summary>
     public int Outstanding => _queue.Count;
 
@@ -225,7 +238,7 @@ public sealed class Session
     public bool TakesCommands => HasRoom && Login.Throttle is not { IsPaused: true } && !_backpressure.IsPaused;
 
     private bool HasRoom => !CloseAfterOutput && _queue.Count < _pipeline.Commands
-        && !_scheduler.IsStalled && ReadsInWindow < _window.Reads
+        && !_scheduler.IsStalled && SteppedPlans == 0 && ReadsInWindow < _window.Reads
         && Output.Length < OutputBatchBytes && BufferedReplyBytes < ReadWindow.RepliesBytesMax;
 
     /// <summary>Whether there is room for many commands, which a host that has stopped reading can wait for.</summary>
@@ -472,9 +485,9 @@ public sealed class Session
             else if (request.KeepsKeyOrder)
                 Release(request);
             // A reply is final if it goes to the client as is. Replies to a plan's own requests do not, nor does a
-            // manifest, which lists the chunks of a large value that must still be fetched.
+            // manifest, which lists the chunks of a large value that must still be fetched, or a handle.
             bool isFinal = request.ClientCommand is null && !request.IsMuted && !ChunkManifest.IsManifest(replyBytes)
-                && !(IsClusterClient && ReplyReader.IsError(replyBytes));
+                && !ReplyHandle.Is(replyBytes) && !(IsClusterClient && ReplyReader.IsError(replyBytes));
             bool isDue = isFinal && _queue.Peek() == request;
             if (isFinal && !isDue)
             {
@@ -541,7 +554,8 @@ public sealed class Session
     /// Like <see cref="IsWaiting"/>, but false while a blocked command is behind replies that have yet to be sent. The
     /// host may then close a half-closed connection without losing an element that was already popped.
     /// </summary>
-    public bool IsWaitingWithNoRepliesDue => _scheduler.IsBlockedAtHead || _scheduler.IsPaused || _scheduler.CancelsOnDisconnect;
+    public bool IsWaitingWithNoRepliesDue =>
+        _scheduler.IsBlockedAtHead || _scheduler.IsPaused || _scheduler.CancelsOnDisconnect || IsReplyCut;
 
     /// <summary>
     /// When the current command's <c>ScatterGatherQuery</c> started, or 0 if there is none. Thread-safe.
@@ -620,6 +634,8 @@ public sealed class Session
     internal void Send(Request request)
     {
         request.PrepareForShard(View.Map!);
+        request.Streaming =
+            request.Kind == CommandKind.Read && AcceptsStreamedReplies ? ReplyStreaming.Accepted : ReplyStreaming.Never;
         Dispatch(request);
     }
 
@@ -728,6 +744,15 @@ public sealed class Session
         LeaveQueue(FreeList<Request>.ForCurrentThread);
     }
 
+    /// <summary>
+    /// Closes the connection in the middle of a streamed reply, which stays at the head of the queue.
+    /// </summary>
+    internal void CutReply()
+    {
+        IsReplyCut = true;
+        CloseAfterOutput = true;
+    }
+
     /// <summary>Whether all earlier commands have had their replies written to the output.</summary>
     internal bool IsNextToReply(Request request) => _queue.Peek() == request;
 
@@ -761,7 +786,7 @@ public sealed class Session
             if (HeadIsAnswered)
                 WriteAnswered(FreeList<Request>.ForCurrentThread);
         }
-        while (_scheduler.TryAdvancePipeline());
+        while (_scheduler.TryAdvancePipeline() || (SteppedPlans > 0 && _scheduler.TryFinishStreamedReply()));
         if (_scheduler.IsWaiting)
             _scheduler.StartIfFirst();
         Broker.OnRepliesWritten();

@@ -189,6 +189,9 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
     private void OnRead(Request request, TransactionRow row)
     {
         transaction.Tracked?.OnRead(request.Key);
+        if (IsRunningOnShard && (request.Streaming == ReplyStreaming.Accepted
+            || (request == transaction.Context.Call && Session.AcceptsStreamedReplies)))
+            request.Streaming = ReplyStreaming.AfterRetry;
         if (request.Spec.Has(CommandTraits.AlwaysTouches) && transaction.Workspace is { } workspace)
             TransactionTouch.Apply(workspace.Shard, row, request);
     }
@@ -213,14 +216,22 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
         }
         else
         {
-            RunSteps(request, reply, steps);
+            RunSteps(request, request.Spec.MakePlan!(), reply, steps);
         }
         steps.Return();
     }
 
-    private void RunSteps(Request request, ByteWriter reply, Steps steps)
+    /// <summary>Runs a command with another plan than its own.</summary>
+    public void RunPlan(Request request, CommandPlan plan, ByteWriter reply)
     {
-        var plan = new PlanContext(Session, request, request.Spec.MakePlan!(), steps)
+        Steps steps = FreeList<Steps>.Rent();
+        RunSteps(request, plan, reply, steps);
+        steps.Return();
+    }
+
+    private void RunSteps(Request request, CommandPlan commandPlan, ByteWriter reply, Steps steps)
+    {
+        var plan = new PlanContext(Session, request, commandPlan, steps)
         {
             IsOwnTransaction = request == transaction.Context.Call,
             NeedsWholeValues = transaction.NeedsWholeValues,

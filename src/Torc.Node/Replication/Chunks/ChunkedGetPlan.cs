@@ -65,9 +65,6 @@ internal sealed class ChunkedGetPlan : CommandPlan
     // Other commands of the connection may run at the same time.
     public override bool IsExclusive(CommandBuffer arguments) => false;
 
-    /// <summary>The bytes of the value that went directly to the connection's output.</summary>
-    public int SentBytes => _sent;
-
     public override void Start(PlanContext context) => Advance(context);
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
@@ -144,6 +141,7 @@ internal sealed class ChunkedGetPlan : CommandPlan
         output.Advance(slice);
         context.Session.Login.Throttle?.ChargeBytes(slice, context.Session.Now);
         _sent += slice;
+        context.StreamedBytes = _sent;
         _nextSliceMicros += slice / BytesPerMicroMax;
         // Until the last slice, queue pub/sub messages after the final CRLF, so that they cannot split the string.
         context.Session.Broker.DeferredPushBuffer = _sent < _text.Length ? context.Reply : null;

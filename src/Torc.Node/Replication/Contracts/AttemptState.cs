@@ -104,6 +104,9 @@ internal sealed class AttemptState
     /// </summary>
     public IShardWork? Work { get; set; }
 
+    /// <summary>The cursor that the latest attempt of a read has opened on this shard, or 0.</summary>
+    public ulong Cursor { get; set; }
+
     /// <summary>Keeps the reply of an attempt that is in doubt, if it is a plain write or its reply is long.</summary>
     public void KeepReply(Version attempt, ReadOnlySpan<byte> reply)
     {
@@ -136,6 +139,7 @@ internal sealed class AttemptState
         IsCountedInStatistics = WritesWholeRow = false;
         MayBeApplied = IsUpgradedToGlobalQuorum = WasForwarded = false;
         Work = null;
+        Cursor = 0;
         FirstUnsettled = InProgressNumber = 0;
         ResentRequests.Clear();
     }

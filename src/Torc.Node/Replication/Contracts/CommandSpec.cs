@@ -6,6 +6,7 @@ using Torc.Node.Clients.Feeds;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.PubSub;
 using Torc.Node.Clients.ScatterGather;
+using Torc.Node.Clients.Streaming;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Notifications;
@@ -245,6 +246,15 @@ public sealed record CommandSpec
     /// </summary>
     public Func<CommandPlan>? MakePlan { get; init; }
 
+    /// <summary>Continues the command if its plan has ended with a <see cref="Handover"/>.</summary>
+    internal LongCommand? LongCommand { get; init; }
+
+    /// <summary>
+    /// The position of an argument that may exceed a record, or 0. If that argument is long, the
+    /// <see cref="LongCommand"/> runs instead of the handler.
+    /// </summary>
+    internal int LongArgumentAt { get; init; }
+
     /// <summary>Replaces <see cref="MakePlan"/> for a command that never runs outside a transaction.</summary>
     internal TransactionHandler? OnTransaction { get; init; }
 
@@ -297,6 +307,7 @@ public sealed record CommandSpec
         : Has(CommandTraits.AtomicAtQuorum) && IsAtomicAt(call, map)
             ? new MultiKeyPlan(Has(CommandFlags.ReadOnly) ? new KeyUsage() : null)
         : ReadsSeveralKeys(call.Arguments) && IsAtomicRead(call, map) ? new SnapshotReadPlan()
+        : LongArgumentAt > 0 ? new SteppedPlan(LongCommand!, [])
         : MakePlan?.Invoke() ?? new ChunkedSetPlan(); // a SET whose value must be split into chunks
 
     /// <summary>Whether a call on several keys can run as a transaction of its own, without waiting for data.</summary>

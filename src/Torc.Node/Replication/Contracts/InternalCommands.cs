@@ -112,6 +112,7 @@ public static class InternalCommands
             Summary = "Replies after other work has run.",
         },
         ChunkCommand.Spec,
+        PieceCommand.Spec,
         NameOrderCommand.Spec, // sorts a large collection so that it can be stored as a tree
         SingleKeyCommit.Spec,
         new()

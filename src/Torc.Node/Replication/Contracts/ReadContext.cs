@@ -61,6 +61,8 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     // The feature level that all nodes support.
     internal readonly byte ClusterLevel => (Shard ?? MapSource)!.View.Map?.Level ?? 0;
 
+    internal readonly NodeOptions Options => (Shard ?? MapSource)!.Options;
+
     // The definitions of the cluster's change feeds.
     internal readonly FeedTable Feeds => (Shard ?? MapSource)!.View.Map?.Feeds ?? FeedTable.None;
 
@@ -108,6 +110,34 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
             return TryElements(kind, out elements);
         elements = new ElementTable(large, Now.EarliestMs);
         return true;
+    }
+
+    /// <summary>
+    /// The estimated size above which a reply from this row should be streamed, or <see cref="long.MaxValue"/> if it
+    /// cannot be. A transaction can stream only at the coordinator of a held key, where its requests have no session.
+    /// </summary>
+    internal readonly long StreamedBytesMin
+    {
+        get
+        {
+            if (_row.Large is not LargeRow large || !IsLive || Request.Streaming == ReplyStreaming.Never
+                || (Shard is null && Request is { Streaming: ReplyStreaming.Accepted, Session: not null }))
+                return long.MaxValue;
+            long commandBytesMax = large.Paged?.Cache.CommandBytesMax ?? long.MaxValue;
+            return Math.Min(Options.StreamedReplyBytesMin, commandBytesMax / 2);
+        }
+    }
+
+    /// <summary>
+    /// Answers with the handle of a cursor, which produces the reply from a snapshot of a range of the row. Call it
+    /// only for a reply above <see cref="StreamedBytesMin"/>, and write nothing else.
+    /// </summary>
+    internal readonly void Stream(ContentRange range, ReplyProducer producer)
+    {
+        if (Request.Streaming == ReplyStreaming.AfterRetry)
+            Reply.LimitError("ERR the reply is too long for a transaction"u8);
+        else
+            (Shard ?? MapSource)!.Cursors.Open(Request, _row, range, producer, Reply);
     }
 
     /// <summary>

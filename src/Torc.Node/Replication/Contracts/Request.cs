@@ -143,6 +143,8 @@ public sealed class Request
     /// <summary>The progress of a long command, which each of the request's operations continues.</summary>
     internal RequestSteps? Steps { get; set; }
 
+    internal ReplyStreaming Streaming { get; set; }
+
     /// <summary>The client does not want the reply.</summary>
     internal bool IsMuted { get; set; }
 
@@ -396,6 +398,7 @@ public sealed class Request
             _attempt!.Reset();
         _hasAttempt = false;
         IsMuted = false;
+        Streaming = ReplyStreaming.Never;
         WasRun = false;
         if (Plan is not null || OwnReply is not null)
             DropReply();

@@ -15,6 +15,10 @@ internal sealed class NodeSource(ShardForChunks shard, scoped in RecordKey stora
     private readonly byte[] _name = [.. new byte[ChunkId.Bytes], storageName.Keyspace, .. storageName.Key];
     private readonly ushort _partition = storageName.Partition;
 
+    /// <summary>The manager of the stored nodes.</summary>
+    public OwnedTrees Trees => shard.Chunks.Table
+        .OfStorageName(new RecordKey(_name[ChunkId.Bytes], _partition, _name.AsSpan(ChunkOwner.KeyOffset))).Trees;
+
     /// <summary>The key of a node's record, which is valid until the next call.</summary>
     public RecordKey KeyOf(ChunkId node)
     {
@@ -27,8 +31,7 @@ internal sealed class NodeSource(ShardForChunks shard, scoped in RecordKey stora
         FindOutcome outcome = shard.Store.ReadNow(KeyOf(id), id.Length, mayBlock, out bytes);
         if (outcome != FindOutcome.NotFound)
             return outcome == FindOutcome.Found ? PageFault.None : PageFault.Cold; // Cold: a disk read is needed
-        var name = new RecordKey(_name[ChunkId.Bytes], _partition, _name.AsSpan(ChunkOwner.KeyOffset));
-        OwnedTrees trees = shard.Chunks.Table.OfStorageName(name).Trees;
+        OwnedTrees trees = Trees;
         if (trees.IsLost(id)) // a recent search has found it on no replica
             return PageFault.Damaged;
         // Schedule a fetch from the other replicas for later. The running command holds a span into the store's memory,

@@ -64,6 +64,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
             yield return wait;
         if (_isStored && before is not null)
             owner.Trees.Retire(before, Math.Max(0, before.Length + _writtenBytes - row.Manifest!.Trees!.Length));
+        Shard.Cursors.OnCheckpointEnded(row, _isStored ? row.Manifest!.Trees : null);
         if (!_isStored)
             Abandon();
         owner.NextSweepMicros = 0;

@@ -21,14 +21,16 @@ namespace Torc.Node.Replication.Routing;
 /// itself confirms the reply with the rest of the quorum. From <see cref="ClusterLevel.StrictWrites"/> on, the third
 /// bit is <see cref="Request.NeedsStrictQuorum"/>. From <see cref="ClusterLevel.ChangeAuthors"/> on, the body ends
 /// with one of the <see cref="Writers"/> if the client uses NOLOOP. From <see cref="ClusterLevel.ResentSets"/> on, the
-/// fourth bit says that the version of a SET is included (<see cref="ForwardedSets"/>). A cluster level is a feature
-/// version that all nodes support.
+/// fourth bit says that the version of a SET is included (<see cref="ForwardedSets"/>). From
+/// <see cref="ClusterLevel.StreamedReplies"/> on, the fifth bit accepts a <see cref="ReplyHandle"/> as the reply. A
+/// cluster level is a feature version that all nodes support.
 /// </remarks>
 public static class ForwardMessage
 {
     public const int ArgumentsMax = 1024 * 1024;
 
     private const byte ValkeyFlag = 0x80, DirectReadFlag = 0x40, StrictQuorumFlag = 0x20, VersionFlag = 0x10;
+    private const byte StreamingFlag = 0x08;
 
     public static void Write(PeerBuffer to, ulong operation, Request request, bool isDirectRead = false)
     {
@@ -42,7 +44,8 @@ public static class ForwardMessage
         body.WriteUInt64(operation);
         body.WriteByte(request.Keyspace);
         int flags = (SendsValkeyFlag(request) ? ValkeyFlag : 0) | (isDirectRead ? DirectReadFlag : 0)
-            | (request.NeedsStrictQuorum ? StrictQuorumFlag : 0) | (request.SenderVersion.IsNone ? 0 : VersionFlag);
+            | (request.NeedsStrictQuorum ? StrictQuorumFlag : 0) | (request.SenderVersion.IsNone ? 0 : VersionFlag)
+            | (request.Streaming == ReplyStreaming.Accepted ? StreamingFlag : 0);
         body.WriteByte((byte)((byte)request.Protocol | flags));
         body.WriteByte((byte)request.Kind);
         body.WriteByte((byte)request.KeyIndex);
@@ -83,7 +86,9 @@ public static class ForwardMessage
         into.OriginOperation = reader.ReadUInt64();
         into.Keyspace = reader.ReadByte();
         byte protocol = reader.ReadByte();
-        into.Protocol = (RespProtocol)(protocol & ~(ValkeyFlag | DirectReadFlag | StrictQuorumFlag | VersionFlag));
+        into.Protocol =
+            (RespProtocol)(protocol & ~(ValkeyFlag | DirectReadFlag | StrictQuorumFlag | VersionFlag | StreamingFlag));
+        into.Streaming = (protocol & StreamingFlag) != 0 ? ReplyStreaming.Accepted : ReplyStreaming.Never;
         into.NeedsStrictQuorum = (protocol & StrictQuorumFlag) != 0;
         into.DirectReadEpoch = (protocol & DirectReadFlag) != 0 ? message.Epoch : 0;
         into.IsForwardedAsValkey = (protocol & ValkeyFlag) != 0;
@@ -122,7 +127,7 @@ public static class ForwardMessage
     {
         CommandKind.Read => request.Spec.OnRead is not null,
         CommandKind.Write or CommandKind.ReadModifyWrite => request.Spec.OnWrite is not null,
-        CommandKind.Chunk => ChunkCommand.IsWellFormed(request),
+        CommandKind.Chunk => ChunkCommand.IsWellFormed(request) || PieceCommand.Is(request),
         _ => (request.IsPartitionRequest || request.Kind == CommandKind.Lock) && request.Spec.Kind == request.Kind,
     } && request.Protocol is RespProtocol.Resp2 or RespProtocol.Resp3
         && Levels.IsKnown((byte)request.ReadLevel) && Levels.IsKnown((byte)request.WriteLevel);

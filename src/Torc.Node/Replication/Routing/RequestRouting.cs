@@ -2,6 +2,7 @@ using System.Text;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.ActiveActive;
+using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.Paging;
@@ -126,6 +127,8 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         bool forwarded = request.Session is null && request.Owner is null;
         if (chosen == Router.None && request.Kind == CommandKind.Lock)
             chosen = shard.HoldLocations.Locate(request);
+        else if (request.Kind == CommandKind.Chunk && PieceCommand.Is(request))
+            chosen = NodeOfCursor(request);
         int coordinator = chosen != Router.None
             ? chosen
             : Router.Coordinator(
@@ -173,6 +176,10 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
         else
             Forward(request, (ushort)coordinator, chosen == Router.None && coordinator != request.Coordinator);
     }
+
+    /// <summary>If that node is down, this one answers, with an error.</summary>
+    private ushort NodeOfCursor(Request request) =>
+        PieceCommand.Of(request).Node is var node && shard.View.IsUp(node) ? node : shard.View.Self;
 
     private void WaitForCoordinator(Request request)
     {

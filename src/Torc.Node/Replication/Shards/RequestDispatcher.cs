@@ -79,6 +79,9 @@ internal sealed class RequestDispatcher(Shard shard)
                 shard.Operations.Add(scan, shard.Deadline(timeoutMs));
                 scan.Begin();
                 break;
+            case CommandKind.Chunk when PieceCommand.Is(request):
+                shard.Cursors.Run(request);
+                break;
             case CommandKind.Chunk:
                 ChunkRequest.Begin(shard.For.Chunks, request);
                 break;

@@ -364,6 +364,8 @@ public sealed class Shard
 
     internal PagedRows Paging { get; } // very large values that are loaded page by page
 
+    internal ReplyCursors Cursors => field ??= new(For.Chunks, () => Node.Actor.Value); // of streamed replies
+
     internal RowTrees Trees { get; } // the Merkle trees that repair compares
 
     /// <summary>The timestamps up to which tombstones may be collected.</summary>
@@ -717,6 +719,7 @@ public sealed class Shard
         Tombstones.Run();
         _movedPartitions.Run();
         LegacyBatches.OnTick();
+        Cursors.OnTick(); // renews its leases before tree nodes are collected
         Chunks.OnTick();
         Rows.Observers.OnTick();
         HintReplay.Run();

@@ -1,5 +1,6 @@
 using Torc.Core.Clocks;
 using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Rows;
 using Torc.Storage;
 
@@ -61,6 +62,7 @@ internal class ShardCore(Shard shard)
     public Outbox Outbox => Shard.Outbox; // the messages, replies and I/O for the server to carry out
     public OperationTable Operations => Shard.Operations; // the operations that wait for peers or storage
     public Paxos.LongReplies LongReplies => Shard.LongReplies; // the replies that rows only refer to
+    public ReplyCursors Cursors => Shard.Cursors; // the replies that are being streamed
     public void Emit(in NodeEvent nodeEvent) => Shard.Emit(nodeEvent);
     // Suspends work until the given disk read finishes. If that is null, it waits for log space or the next tick.
     public void Park(IResumable resumable, ColdRead? cold) => Shard.Park(resumable, cold);

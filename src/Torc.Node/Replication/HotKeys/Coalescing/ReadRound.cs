@@ -54,6 +54,7 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
         (IsFree, CoveredReads, RunsCommand) = (false, coveredReads, runsCommand);
         key.Prepare(_request, first, runsCommand ? first.Spec : _spec, CommandKind.Read, this);
         _request.IsStepOfRead = true;
+        _request.Streaming = runsCommand ? first.Streaming : ReplyStreaming.Never;
         if (runsCommand)
             _request.Arguments.CopyFrom(first.Arguments);
         else

@@ -147,7 +147,15 @@ internal sealed class SharedReads(CoalescedKey key)
     {
         bool isError = ReplyReader.IsError(round.Reply);
         long done = 0, fullAt = (long)Shard.Outbox.ReplyBytes.Length + key.Registry.SharedBytesMax;
-        if (isError || round.RunsCommand)
+        if (ReplyHandle.Is(round.Reply))
+        {
+            // A cursor has only one reader, so the other reads run by themselves.
+            if (Answered < round.CoveredReads && _waiting.Peek().Streaming == ReplyStreaming.Accepted)
+                Shard.Replies.Send(_waiting.Dequeue(), round.Reply, refused: false, round.IsReady);
+            while (_waiting.TryDequeue(out Request? read))
+                SendToReplica(read, Shard.Turn);
+        }
+        else if (isError || round.RunsCommand)
         {
             for (; Answered < round.CoveredReads && (isError || Shard.Outbox.ReplyBytes.Length <= fullAt); done++)
             {

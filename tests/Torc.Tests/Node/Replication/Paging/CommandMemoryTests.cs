@@ -1,3 +1,4 @@
+using Torc.Core.Maps;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Transactions.Execution;
 using Torc.Tests.Node.Replication.Chunks;
@@ -57,8 +58,8 @@ public sealed class CommandMemoryTests
     {
         LoopCluster cluster = WithLists(1, Tight, elements: 200, "l");
 
-        cluster.Ask(0, "SORT", "l", "ALPHA").Split(Element).Length.ShouldBe(201);
-        cluster.Ask(0, "SORT", "l", "ALPHA", "STORE", "sorted").ShouldContain(TooLarge);
+        cluster.Ask(0, "SORT", "l", "ALPHA", "GET", "#").Split(Element).Length.ShouldBe(201);
+        cluster.Ask(0, "SORT", "l", "ALPHA", "GET", "#", "STORE", "sorted").ShouldContain(TooLarge);
         cluster.Ask(0, "EXISTS", "sorted").ShouldBe(":0");
     }
 
@@ -95,7 +96,9 @@ public sealed class CommandMemoryTests
     [InlineData(1, "SORT l ALPHA LIMIT 0 2000")]
     public void A_large_command_waits_until_the_process_has_free_memory(int nodes, string command)
     {
-        LoopCluster cluster = WithLists(nodes, Paging, elements: 3_000, "l");
+        // Level 9 does not stream the reply of LRANGE.
+        byte level = command.StartsWith("LRANGE", StringComparison.Ordinal) ? (byte)9 : ClusterLevel.Newest;
+        LoopCluster cluster = WithLists(ChunkedCluster.Of(nodes, paging: Paging, levelMax: level), 3_000, "l");
         TransactionMemory memory = WithoutRoom(cluster);
 
         cluster[0].SendPipelined(command);
@@ -111,7 +114,8 @@ public sealed class CommandMemoryTests
     [Fact]
     public void Without_free_memory_a_small_command_runs_at_once_and_a_large_one_after_a_delay()
     {
-        LoopCluster cluster = WithLists(1, Paging, elements: 3_000, "l");
+        // Level 9 does not stream replies.
+        LoopCluster cluster = WithLists(ChunkedCluster.Of(1, paging: Paging, levelMax: 9), elements: 3_000, "l");
         TransactionMemory memory = WithoutRoom(cluster);
 
         cluster.Ask(0, "LRANGE", "l", "0", "499").Split(Element).Length.ShouldBe(501);
@@ -127,9 +131,11 @@ public sealed class CommandMemoryTests
         return memory;
     }
 
-    private static LoopCluster WithLists(int nodes, PagingOptions paging, int elements, params string[] keys)
+    private static LoopCluster WithLists(int nodes, PagingOptions paging, int elements, params string[] keys) =>
+        WithLists(ChunkedCluster.Of(nodes, paging: paging), elements, keys);
+
+    private static LoopCluster WithLists(LoopCluster cluster, int elements, params string[] keys)
     {
-        LoopCluster cluster = ChunkedCluster.Of(nodes, paging: paging);
         foreach (string key in keys)
         {
             for (int length = 10; length <= elements; length += 10)

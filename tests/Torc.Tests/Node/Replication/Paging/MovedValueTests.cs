@@ -97,7 +97,7 @@ public sealed class MovedValueTests
     {
         LoopCluster cluster = WithHash(nodes, "staging", fields: 1_500);
         Fill(cluster, "live", "hash", elements: 1_000);
-        cluster.Ask(0, "HGETALL", "staging").ShouldStartWith(TooLarge);
+        Run(cluster, 0, ["HGETALL staging"], isScript: false).ShouldContain(TooLarge);
         if (nodes > 1)
             cluster.Kill(2);
         cluster.Elapse(5_000);

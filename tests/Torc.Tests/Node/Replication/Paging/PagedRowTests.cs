@@ -314,9 +314,9 @@ public sealed class PagedRowTests
         for (int field = 0; field < 20_000; field += 20)
             cluster.Ask(0, ["HSET", "h", .. Pairs(field, 20, "old")]).ShouldBe(":20");
 
-        string[][] refused = [["HGETALL", "h"], ["DUMP", "h"]];
-        foreach (string[] command in refused)
-            cluster.Ask(0, command).ShouldStartWith("-ERR this command needs more than the 262144 bytes of memory");
+        const string tooLarge = "ERR this command needs more than the 262144 bytes of memory";
+        foreach (string command in (string[])["HGETALL", "DUMP"]) // a script's replies are not streamed
+            cluster.Ask(0, "EVAL", $"return redis.call('{command}', 'h')", "1", "h").ShouldContain(tooLarge);
         cluster.Ask(0, "HGET", "h", "field0").ShouldBe("$3 old");
 
         static IEnumerable<string> Pairs(int first, int count, string value) =>

@@ -1,12 +1,11 @@
 using Torc.Node.Clients.Plans;
-using Torc.Node.Clients.Transactions;
 
-namespace Torc.Commands.Scripts;
+namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Renews the holds of a long script. A hold makes other requests for a key wait at its coordinator, and expires after
-/// the operation timeout so that a stalled node cannot block the key for long. When the script yields, all its holds
-/// are extended if a third of that time has passed.
+/// Renews the holds of a long script or command. A hold makes other requests for a key wait at its coordinator, and
+/// expires after the operation timeout so that a stalled node cannot block the key for long. When the script yields,
+/// all its holds are extended if a third of that time has passed.
 /// </summary>
 internal sealed class HoldRenewal(PlanContext context)
 {

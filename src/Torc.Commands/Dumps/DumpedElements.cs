@@ -1,0 +1,76 @@
+using Torc.Core.Rows;
+using Torc.Node.Clients.Streaming;
+
+namespace Torc.Commands.Dumps;
+
+/// <summary>
+/// Converts the payload of RESTORE to packed elements, a piece at a time. It reads the encodings that Redis and Torc
+/// use for large lists, sets, sorted sets and hashes without field TTLs. Its reader has to check for duplicates.
+/// </summary>
+internal sealed class DumpedElements(PlanSteps steps, RowKind kind) : IPieceSource
+{
+    private int _offset; // 0 before the header has been read
+    private int _left; // elements, or the nodes of a quicklist
+
+    public bool IsAtEnd => _offset > 0 && _left == 0;
+
+    private ReadOnlySpan<byte> Contents => steps.Context.Arguments[DumpCommands.PayloadAt][..^DumpReader.FooterBytes];
+
+    public static bool CanRead(DumpType type) =>
+        type is DumpType.List or DumpType.ListPacks or DumpType.Set or DumpType.SortedSet or DumpType.Hash;
+
+    public PlanStep Read(ByteWriter to) => PlanStep.Run(ReadPiece(to));
+
+    public void Restart() => _offset = 0;
+
+    private IEnumerable<PlanStep> ReadPiece(ByteWriter to)
+    {
+        yield return steps.Yield();
+        if (!TryConvert(to))
+            yield return steps.Fail(DumpCommands.BadDataError);
+    }
+
+    private bool TryConvert(ByteWriter to)
+    {
+        int pieceBytes = steps.Options.ReplyPieceBytes;
+        var dump = new DumpReader(
+            Contents[_offset..], steps.Context.Session.Node.Shards[0].RecordBytesMax + pieceBytes);
+        bool isValid = true;
+        if (_offset == 0)
+        {
+            dump.Byte();
+            _left = dump.Count();
+            isValid = _left > 0;
+        }
+        var type = (DumpType)Contents[0];
+        for (int end = to.Length + pieceBytes; isValid && _left > 0 && to.Length < end && !dump.Failed; _left--)
+            isValid = type == DumpType.ListPacks ? TryConvertNode(ref dump, to) : TryConvertElement(ref dump, to);
+        _offset = Contents.Length - dump.Remaining;
+        return isValid && !dump.Failed && (_left > 0 || dump.IsComplete);
+    }
+
+    private static bool TryConvertNode(ref DumpReader dump, ByteWriter to)
+    {
+        List<byte[]> items = [];
+        if (!ElementDump.TryReadListNode(ref dump, DumpType.ListPacks, items))
+            return false;
+        foreach (byte[] item in items)
+            ElementWriter.WriteBytes(to, item);
+        return true;
+    }
+
+    private bool TryConvertElement(ref DumpReader dump, ByteWriter to)
+    {
+        byte[] name = dump.Text();
+        if (kind == RowKind.SortedSet)
+        {
+            double score = BitConverter.UInt64BitsToDouble(dump.FixedNumber()) + 0.0; // turns -0 into 0
+            ElementWriter.WriteScoredMember(to, score, name);
+            return !double.IsNaN(score);
+        }
+        ElementWriter.WriteBytes(to, name);
+        if (kind == RowKind.Hash)
+            ElementWriter.WriteBytes(to, dump.Text());
+        return true;
+    }
+}

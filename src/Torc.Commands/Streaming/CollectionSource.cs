@@ -1,0 +1,125 @@
+using Torc.Commands.Collections;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.Streaming;
+using Torc.Node.Replication.Contracts;
+
+namespace Torc.Commands.Streaming;
+
+/// <summary>
+/// A set, sorted set or list that a <see cref="LongCommand"/> reads: either a short value, or the handle of a cursor
+/// that returns the packed elements of a long one. In a <see cref="Handover"/>, a short value is
+/// <c>0 | kind u8 | timestamp u64 | writer u64 | value</c>, and a missing key is empty.
+/// </summary>
+internal sealed class CollectionSource
+{
+    /// <summary>
+    /// <c>torc.source key [by-name]</c>, from cluster level 10. With the option, a cursor returns the members of a set
+    /// or sorted set in <see cref="NameOrder"/>. A short value is returned as by
+    /// <see cref="InternalCommands.ReadRow"/>.
+    /// </summary>
+    private const string CommandName = "torc.source";
+
+    private readonly PlanSteps _steps;
+    private readonly bool _isStreamed;
+
+    /// <summary>Decodes a part of a handover. From now on, its cursor is kept open.</summary>
+    public CollectionSource(PlanSteps steps, byte[] part)
+    {
+        _steps = steps;
+        _isStreamed = ReplyHandle.Is(part);
+        if (_isStreamed)
+        {
+            var handle = ReplyHandle.Read(part);
+            (Kind, Count, Version) = (handle.Kind, handle.Count, handle.Version);
+            Elements = new ReplyFetcher(steps, handle);
+            return;
+        }
+        var from = new ByteReader(part);
+        from.ReadByte();
+        Kind = (RowKind)from.ReadByte();
+        Version = part.Length == 0 ? Version.None : new Version(from.ReadUInt64(), from.ReadUInt64());
+        ReadOnlyMemory<byte> value =
+            part.Length == 0 || !HasElements(Kind) ? default : part.AsMemory(^from.Remaining..);
+        var elements = new ElementReader(Kind, value.Span, wallMs: 0);
+        Count = elements.Remaining;
+        Elements = new MemoryPieces(value[elements.NextOffset..], int.MaxValue);
+    }
+
+    public static CommandSpec Spec =>
+        SubsetCommands.Make(CommandName, -2, OnRead, "Reads a collection, through a cursor if it is long.");
+
+    /// <summary>The type of the key, or None if it is missing.</summary>
+    public RowKind Kind { get; }
+
+    public int Count { get; }
+
+    public Version Version { get; }
+
+    /// <summary>The packed elements. Each piece has only whole ones.</summary>
+    public IPieceSource Elements { get; }
+
+    /// <summary>Reads a key for a plan that <see cref="PlanContext.MayHandOver"/>.</summary>
+    public static void Ask(PlanContext context, ReadOnlySpan<byte> key, bool isByName)
+    {
+        Request request = context.NewRequest(CommandName);
+        request.Arguments.Add(key);
+        if (isByName)
+            request.Arguments.Add("by-name"u8);
+        request.Streaming = ReplyStreaming.Accepted;
+        context.Issue(request);
+    }
+
+    /// <summary>Writes a short value, or a missing key, as a part of a handover.</summary>
+    public static void WritePart(ByteWriter to, FetchedValue? row)
+    {
+        using var part = new ByteWriter();
+        if (row is not null)
+        {
+            part.Write([0, (byte)row.Kind]);
+            part.WriteUInt64(row.Version.Stamp);
+            part.WriteUInt64(row.Version.ActorValue);
+            part.Write(row.Value);
+        }
+        to.WriteBlob(part.Written);
+    }
+
+    /// <summary>Answers with a cursor over the packed elements in a range of ranks, if that range is long.</summary>
+    public static bool TryStream(in ReadContext context, int first, int count, bool isByName = false)
+    {
+        if (!context.IsLongRange(first, count, out ContentRange range))
+            return false;
+        context.Stream(range with { IsByName = isByName }, new PackedProducer());
+        return true;
+    }
+
+    /// <summary>For <see cref="PreparedWrite.Sources"/>, if the keys are consecutive arguments.</summary>
+    public static (int KeyAt, Version Version)[] VersionsOf(IEnumerable<CollectionSource> sources, int firstKeyAt) =>
+        [.. sources.Select((source, index) => (firstKeyAt + index, source.Version))];
+
+    /// <summary>The members of a source that was asked for by name, in that order.</summary>
+    public IPieceSource MembersByName() =>
+        _isStreamed || Count == 0 ? Elements : new SortedPieces(_steps, Elements, Kind, ElementOrder.ByName);
+
+    private static bool HasElements(RowKind kind) => kind is RowKind.Set or RowKind.SortedSet or RowKind.List;
+
+    private static void OnRead(in ReadContext context)
+    {
+        RowKind kind = context.Row.Kind;
+        bool isByName = context.Arguments.Count > 2;
+        if (context.IsLive && (!HasElements(kind) || (isByName && kind == RowKind.List)))
+            SubsetCommands.Answer(context.Reply, kind, default); // enough for the plan to report the wrong type
+        else if (context.Row.Large is not LargeRow row || !TryStream(context, 0, row.Count, isByName))
+            InternalCommands.OnRow(context);
+    }
+
+    private sealed class PackedProducer : ReplyProducer
+    {
+        public override bool Write(ReadOnlySpan<byte> packed, ByteWriter to)
+        {
+            to.Write(packed);
+            return true;
+        }
+    }
+}

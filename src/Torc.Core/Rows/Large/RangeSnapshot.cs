@@ -1,0 +1,85 @@
+using Torc.Core.Rows.Trees;
+
+namespace Torc.Core.Rows.Large;
+
+/// <summary>
+/// Reads a range of a large row page by page, as it was when the snapshot was taken. The row may change or be deleted
+/// in the meantime, because it copies a page or a tree node before it changes it. Use it on the row's thread.
+/// </summary>
+public abstract class RangeSnapshot : IDisposable
+{
+    /// <summary>The most memory that the snapshot can keep alive after the row has changed.</summary>
+    public abstract long RetainedBytes { get; }
+
+    /// <summary>Slow work that has to run before the first read, on any thread. Null if there is none.</summary>
+    public virtual Action? Preparation => null;
+
+    /// <summary>Takes a snapshot of a row that is entirely in memory.</summary>
+    public static RangeSnapshot OfPages(LargeRow row, ContentRange range)
+    {
+        var pages = new ContentSnapshot(row.Content, range);
+        return range.IsByName && !row.IsOrderedByName
+            ? new SortedPages(row.Kind, pages, range)
+            : new Pages(pages, range);
+    }
+
+    /// <summary>
+    /// Takes a snapshot of a paged row. The caller has to keep the stored nodes from being deleted. They belong to the
+    /// row's current trees, and to those of its next two checkpoints.
+    /// </summary>
+    public static RangeSnapshot OfTrees(PagedValue value, ContentRange range, INodeSource source) =>
+        new TreeRange(value, range, source);
+
+    /// <summary>
+    /// Returns the next whole elements or blocks, or false at the end. After a page fault, the call can be repeated.
+    /// </summary>
+    public abstract bool TryRead(out ReadOnlySpan<byte> packed);
+
+    /// <summary>Goes back to the start. Call it before the first read.</summary>
+    public abstract void Rewind();
+
+    public abstract void Dispose();
+
+    private sealed class Pages(ContentSnapshot pages, ContentRange range) : RangeSnapshot
+    {
+        private int _read;
+
+        public override long RetainedBytes => range.Length;
+
+        public override bool TryRead(out ReadOnlySpan<byte> packed)
+        {
+            packed = default;
+            if (_read == pages.Pieces.Count)
+                return false;
+            _read++;
+            packed = pages.Pieces[range.IsReversed ? pages.Pieces.Count - _read : _read - 1].Span;
+            return true;
+        }
+
+        public override void Rewind() => _read = 0;
+
+        public override void Dispose() => pages.Dispose();
+    }
+
+    private sealed class SortedPages(RowKind kind, ContentSnapshot pages, ContentRange range) : RangeSnapshot
+    {
+        private IEnumerable<ReadOnlyMemory<byte>> _sorted = [];
+        private IEnumerator<ReadOnlyMemory<byte>>? _members;
+
+        /// <summary>The sorted index takes about as much memory as the members.</summary>
+        public override long RetainedBytes => 2 * range.Length;
+
+        public override Action Preparation => () => _sorted = NameOrder.Sort(kind, pages.Pieces);
+
+        public override bool TryRead(out ReadOnlySpan<byte> packed)
+        {
+            bool hasMore = _members!.MoveNext();
+            packed = hasMore ? _members.Current.Span : default;
+            return hasMore;
+        }
+
+        public override void Rewind() => _members = _sorted.GetEnumerator();
+
+        public override void Dispose() => pages.Dispose();
+    }
+}

@@ -1,0 +1,49 @@
+using Torc.Core.Rows.Large;
+
+namespace Torc.Core.Rows.Trees;
+
+/// <summary>
+/// The <see cref="RangeSnapshot"/> of a paged value. It is a second tree with the same root, which stays as it is
+/// because the value begins a new copy-on-write generation.
+/// </summary>
+internal sealed class TreeRange : RangeSnapshot
+{
+    private readonly PagedTree _tree;
+    private readonly ContentRange _range;
+    private long _start, _end; // the part that has not been read
+
+    public TreeRange(PagedValue value, ContentRange range, INodeSource source)
+    {
+        PagedTree tree = range.IsByName && value.Side.Layout.Order == TreeOrder.Name ? value.Side : value.Main;
+        Check.That(!value.Nodes.IsDraft && range.End <= tree.Length);
+        value.Nodes.Generation++;
+        _tree = new PagedTree(tree.Layout, default, new TreeNodes(value.Cache, source)) { State = tree.State };
+        _range = range;
+        RetainedBytes = value.DirtyBytes + value.FrozenBytes;
+    }
+
+    public override long RetainedBytes { get; }
+
+    public override bool TryRead(out ReadOnlySpan<byte> packed)
+    {
+        packed = default;
+        if (_start == _end)
+            return false;
+        Leaf leaf = _tree.AtOffset(_range.IsReversed ? _end - 1 : _start);
+        int from = (int)Math.Max(_start - leaf.Offset, 0), to = (int)Math.Min(_end - leaf.Offset, leaf.Packed.Length);
+        packed = leaf.Packed[from..to];
+        if (_range.IsReversed)
+            _end -= packed.Length;
+        else
+            _start += packed.Length;
+        return true;
+    }
+
+    public override void Rewind()
+    {
+        _start = _range.Start;
+        _end = _range.End;
+    }
+
+    public override void Dispose() => _tree.State = default;
+}

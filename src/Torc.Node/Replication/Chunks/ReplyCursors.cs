@@ -1,0 +1,92 @@
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Trees;
+using Torc.Node.Replication.Contracts;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Replication.Chunks;
+
+/// <summary>
+/// A shard's open <see cref="ReplyCursor"/>s (docs/internals/streamed-replies.md). A cursor ends when its reader closes
+/// it or stops sending keep-alives. If the snapshots could retain more memory than large rows may use, or the disk is
+/// full, the cursors whose readers have stalled end too.
+/// </summary>
+/// <param name="shard">The shard.</param>
+/// <param name="actor">Returns the ID of this run of the node, which keeps cursor IDs apart after a restart.</param>
+internal sealed class ReplyCursors(ShardForChunks shard, Func<ulong> actor)
+{
+    private const int CountMax = 4_096;
+
+    private readonly OrderedDictionary<ulong, ReplyCursor> _open = [];
+    private ulong _openedCount;
+
+    public int Count => _open.Count;
+
+    /// <summary>Takes a snapshot of a row, and writes the handle of its cursor as the request's reply.</summary>
+    public void Open(Request request, in RowView row, ContentRange range, ReplyProducer producer, ByteWriter reply)
+    {
+        Close(request.Attempt.Cursor); // the read is being repeated, so its earlier reply was not sent
+        if (_open.Count == CountMax)
+        {
+            reply.Error("BUSY too many large replies are being sent; try again later"u8);
+            return;
+        }
+        var large = (LargeRow)row.Large!;
+        ulong id = StableHash.Combine(actor(), ++_openedCount);
+        request.Attempt.Cursor = id;
+        _open.Add(id, new ReplyCursor(shard, large, range, producer));
+        byte[][] arguments = [.. Enumerable.Range(0, request.Arguments.Count)
+            .Select(at => at == 0 ? request.Spec.NameBytes : request.Arguments[at].ToArray())];
+        new ReplyHandle(shard.View.Self, id, row.MaxVersion, row.Kind, large.Count, request.KeyIndex, arguments)
+            .Write(reply);
+    }
+
+    /// <summary>Runs a <see cref="PieceCommand"/>.</summary>
+    public void Run(Request request)
+    {
+        var command = PieceCommand.Of(request);
+        if (command.Action == PieceAction.Close)
+            Close(command.Cursor);
+        if (command.Node != shard.View.Self)
+            shard.Replies.Error(request, "UNAVAILABLE the node that reads the value does not answer", refused: false);
+        else if (_open.TryGetValue(command.Cursor, out ReplyCursor? cursor))
+            cursor.Run(request, command);
+        else
+            PieceCommand.Answer(shard, request, PieceStatus.Lost);
+    }
+
+    /// <summary>Called when a checkpoint of a paged row has ended. The trees are null if it has failed.</summary>
+    public void OnCheckpointEnded(LargeRow row, TreeRoots? trees)
+    {
+        foreach (ReplyCursor cursor in _open.Values)
+            cursor.Nodes?.OnCheckpointEnded(row, trees);
+    }
+
+    public void OnTick()
+    {
+        if (_open.Count == 0)
+            return;
+        int graceMs = ChunkSweep.ReleasedGraceMs(shard);
+        long retainedBytes = _open.Values.Sum(static cursor => cursor.RetainedBytes);
+        for (int index = 0; index < _open.Count; index++)
+        {
+            (ulong id, ReplyCursor cursor) = _open.GetAt(index);
+            bool isInTheWay = retainedBytes > shard.Paging.Memory.BytesMax || shard.Store.IsDiskFull;
+            if (cursor.UsedMicros >= shard.Deadline(-2 * graceMs)
+                && !(isInTheWay && cursor.ReadMicros < shard.Deadline(-graceMs)))
+            {
+                cursor.OnTick();
+                continue;
+            }
+            retainedBytes -= cursor.RetainedBytes;
+            Close(id);
+            index--;
+        }
+    }
+
+    private void Close(ulong id)
+    {
+        if (_open.Remove(id, out ReplyCursor? cursor))
+            cursor.Close();
+    }
+}

@@ -1,0 +1,26 @@
+namespace Torc.Node.Replication.Contracts;
+
+/// <summary>
+/// Turns a snapshot of a large row into a streamed reply (<see cref="ReadContext.Stream"/>). It receives the snapshot a
+/// few whole elements or blocks at a time, over many turns of the shard.
+/// </summary>
+internal abstract class ReplyProducer
+{
+    /// <summary>Whether the reply begins with a length that only a first pass over the snapshot can find.</summary>
+    public virtual bool NeedsMeasuring => false;
+
+    /// <summary>Takes the next part of that first pass. Returns false if it needs no more.</summary>
+    public virtual bool Measure(ReadOnlySpan<byte> packed) => false;
+
+    /// <summary>Writes the start of the reply. It is called again if the reader starts over.</summary>
+    public virtual void Begin(ByteWriter to)
+    {
+    }
+
+    /// <summary>Writes the next part of the reply. Returns false if it needs no more.</summary>
+    public abstract bool Write(ReadOnlySpan<byte> packed, ByteWriter to);
+
+    public virtual void End(ByteWriter to)
+    {
+    }
+}
