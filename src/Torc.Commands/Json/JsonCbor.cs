@@ -34,16 +34,16 @@ internal static class JsonCbor
         BrainFloat16 = 0x10000,
     }
 
-    public static bool TryConvert(ReadOnlySpan<byte> cbor, ByteWriter text)
+    public static bool TryConvert(ReadOnlySpan<byte> cbor, ByteWriter text, long bytesMax)
     {
         var from = new ByteReader(cbor);
-        return TryRead(ref from, text, depth: 0) && from.IsFullyRead;
+        return TryRead(ref from, text, bytesMax, depth: 0) && from.IsFullyRead;
     }
 
-    private static bool TryRead(ref ByteReader from, ByteWriter text, int depth)
+    private static bool TryRead(ref ByteReader from, ByteWriter text, long bytesMax, int depth)
     {
         (Major major, int detail, ulong argument) = ReadHead(ref from);
-        if (from.Failed || depth > JsonLimits.DepthMax || text.Length > JsonLimits.TextBytesMax)
+        if (from.Failed || depth > JsonLimits.DepthMax || text.Length > bytesMax)
             return false;
         switch (major)
         {
@@ -55,10 +55,10 @@ internal static class JsonCbor
                 JsonText.Quote(Take(ref from, argument), text);
                 return true;
             case Major.Array or Major.Map:
-                return TryReadChildren(ref from, text, major == Major.Map, argument, depth + 1);
+                return TryReadChildren(ref from, text, bytesMax, major == Major.Map, argument, depth + 1);
             case Major.Tag:
                 return ReadHead(ref from) is (Major.Bytes, _, ulong length)
-                    && TryWriteTypedArray((ArrayTag)argument, Take(ref from, length), text);
+                    && TryWriteTypedArray((ArrayTag)argument, Take(ref from, length), text, bytesMax);
             case Major.Simple when detail is False or True or Null:
                 text.Write(detail == False ? "false"u8 : detail == True ? "true"u8 : "null"u8);
                 return true;
@@ -96,7 +96,8 @@ internal static class JsonCbor
     /// Converts an array or a map. A map key that is not a string yields invalid JSON, which the caller rejects when it
     /// parses the text.
     /// </summary>
-    private static bool TryReadChildren(ref ByteReader from, ByteWriter text, bool isMap, ulong count, int depth)
+    private static bool TryReadChildren(
+        ref ByteReader from, ByteWriter text, long bytesMax, bool isMap, ulong count, int depth)
     {
         text.Write(isMap ? "{"u8 : "["u8);
         for (; count > 0; count--)
@@ -104,22 +105,22 @@ internal static class JsonCbor
             JsonText.WriteCommaIfNeeded(text);
             if (isMap)
             {
-                if (!TryRead(ref from, text, depth))
+                if (!TryRead(ref from, text, bytesMax, depth))
                     return false;
                 text.Write(":"u8);
             }
-            if (!TryRead(ref from, text, depth))
+            if (!TryRead(ref from, text, bytesMax, depth))
                 return false;
         }
         text.Write(isMap ? "}"u8 : "]"u8);
         return true;
     }
 
-    private static bool TryWriteTypedArray(ArrayTag tag, ReadOnlySpan<byte> bytes, ByteWriter text)
+    private static bool TryWriteTypedArray(ArrayTag tag, ReadOnlySpan<byte> bytes, ByteWriter text, long bytesMax)
     {
         var from = new ByteReader(bytes);
         text.Write("["u8);
-        while (from is { Remaining: > 0, Failed: false } && text.Length <= JsonLimits.TextBytesMax)
+        while (from is { Remaining: > 0, Failed: false } && text.Length <= bytesMax)
         {
             JsonText.WriteCommaIfNeeded(text);
             if (!TryWriteElement(tag, ref from, text))

@@ -47,10 +47,13 @@ internal class JsonDocumentType(RowKind kind = RowKind.Json) : ModuleType(kind, 
         if (version is Tree or Cbor)
         {
             using var converted = new ByteWriter();
+            long bytesMax = Math.Min(dump.ExpandedBytesMax, JsonLimits.TextBytesMax);
             bool isRead = version == Tree
-                ? JsonTreeDump.TryRead(ref dump, converted)
-                : JsonCbor.TryConvert(dump.ReadTextItem(), converted);
-            return isRead && TryCompact(converted.Written, value);
+                ? JsonTreeDump.TryRead(ref dump, converted, bytesMax)
+                : JsonCbor.TryConvert(dump.ReadTextItem(), converted, bytesMax);
+            if (converted.Length > bytesMax)
+                dump.FailAsTooLong();
+            return isRead && !dump.Failed && TryCompact(converted.Written, value);
         }
         byte[] text = dump.ReadTextItem();
         if (version == TextWithIndex && dump.ReadNumberItem() > 0)

@@ -21,7 +21,7 @@ internal static class JsonTreeDump
         Member = 128,
     }
 
-    public static bool TryRead(ref DumpReader dump, ByteWriter text, int depth = 0)
+    public static bool TryRead(ref DumpReader dump, ByteWriter text, long bytesMax, int depth = 0)
     {
         var type = (NodeType)dump.ReadNumberItem();
         switch (type)
@@ -45,14 +45,14 @@ internal static class JsonTreeDump
                 text.Write(dump.ReadTextItem() is [(byte)'1', ..] ? "true"u8 : "false"u8);
                 break;
             case NodeType.Object or NodeType.Array when depth < JsonLimits.DepthMax:
-                return TryReadChildren(ref dump, text, type == NodeType.Object, depth + 1);
+                return TryReadChildren(ref dump, text, bytesMax, type == NodeType.Object, depth + 1);
             default:
                 return false;
         }
-        return !dump.Failed && text.Length <= JsonLimits.TextBytesMax;
+        return !dump.Failed && text.Length <= bytesMax;
     }
 
-    private static bool TryReadChildren(ref DumpReader dump, ByteWriter text, bool isObject, int depth)
+    private static bool TryReadChildren(ref DumpReader dump, ByteWriter text, long bytesMax, bool isObject, int depth)
     {
         text.Write(isObject ? "{"u8 : "["u8);
         for (int left = dump.ReadCountItem(); left > 0; left--)
@@ -65,7 +65,7 @@ internal static class JsonTreeDump
                 JsonText.Quote(dump.ReadTextItem(), text);
                 text.Write(":"u8);
             }
-            if (!TryRead(ref dump, text, depth))
+            if (!TryRead(ref dump, text, bytesMax, depth))
                 return false;
         }
         text.Write(isObject ? "}"u8 : "]"u8);
