@@ -74,10 +74,10 @@ internal sealed class ChangeFormat : IChangeFormat
     {
         if (row.Kind == RowKind.None)
             return [];
-        if (row.Kind == RowKind.JsonFragments)
-            return row.IsLoaded ? FormatFragments(row, isNew, bytesMax) : null;
         if (row.Kind == RowKind.Bloom || !row.IsLoaded || row.ValueLength > bytesMax)
             return null;
+        if (row.Kind == RowKind.JsonFragments)
+            return FormatFragments(row, isNew, bytesMax);
         if (IsScalar(row.Kind))
             return FormatScalar(row.Value, isNew);
         var all = new ElementDifference(row.Kind, bytesMax);
@@ -87,6 +87,8 @@ internal sealed class ChangeFormat : IChangeFormat
 
     private static byte[]? FormatFragments(in RowView row, bool isNew, int bytesMax)
     {
+        if (row.Large is LargeEdit { Row.IsLoaded: false })
+            return null;
         using var text = new ByteWriter();
         return FragmentedJsonType.TryWriteText(row, text, bytesMax) ? FormatScalar(text.Written, isNew) : null;
     }

@@ -13,9 +13,6 @@ internal sealed class FragmentedJsonType() : JsonDocumentType(RowKind.JsonFragme
     /// <summary>Appends a row's text. Returns false, with a part written, if the buffer would exceed a size.</summary>
     public static bool TryWriteText(scoped in RowView row, ByteWriter to, int bytesMax)
     {
-        // The view of a pending edit has to be copied in full, so its size is checked first.
-        if (FragmentText.IsTooLong(row.ValueLength, bytesMax))
-            return false;
         using var list = FragmentList.Of(row);
         return FragmentText.TryWrite(list, 0, list.Count, to, bytesMax);
     }

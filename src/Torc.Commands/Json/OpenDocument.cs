@@ -1,5 +1,6 @@
 using Torc.Commands.Json.Fragments;
 using Torc.Core.Rows;
+using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Search.Json;
 
@@ -13,6 +14,9 @@ internal sealed class OpenDocument : IDisposable
 {
     /// <summary>The bytes of text, and the pieces of a fragment list, that cost one step to process again.</summary>
     private const int BytesPerStep = 4, PiecesPerStep = 8;
+
+    /// <summary>A patch above 1/N of the record size may not fit in the journal of a chunked row.</summary>
+    private const int PatchDivisor = 4;
 
     private readonly JsonLimits _limits;
     private readonly ByteWriter _text;
@@ -124,9 +128,10 @@ internal sealed class OpenDocument : IDisposable
         if (_list is not null)
         {
             using var patch = new ByteWriter();
-            if (_list.WritePatch(patch) >= Shape!.TextBytesMax / 2 || context.IsStoreFull)
+            long bytes = _list.WritePatch(patch);
+            if (bytes >= Shape!.TextBytesMax / 2 || context.IsStoreFull)
             {
-                context.Patch(RowKind.JsonFragments, context.Row.ExpiryMs, patch.Written);
+                StoreFragments(ref context, patch.Written, bytes);
                 return;
             }
             FragmentTree.WriteText(JsonTree.Root, _text);
@@ -147,6 +152,15 @@ internal sealed class OpenDocument : IDisposable
         _fragmentTree?.Dispose();
         _list?.Dispose();
         _text.Dispose();
+    }
+
+    private void StoreFragments(ref WriteContext context, scoped ReadOnlySpan<byte> patch, long bytes)
+    {
+        bool fitsRecord = bytes + context.Request.Key.Length + ChunkedRows.RecordOverheadBytes < context.ValueBytesMax;
+        if (fitsRecord && patch.Length > context.ValueBytesMax / PatchDivisor)
+            _list!.Pack(context.UpdateValue(RowKind.JsonFragments));
+        else
+            context.Patch(RowKind.JsonFragments, context.Row.ExpiryMs, patch);
     }
 
     private void RewriteFragments(JsonRewrite rewrite)

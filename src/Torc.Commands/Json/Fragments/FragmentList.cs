@@ -38,8 +38,15 @@ internal sealed class FragmentList : IDisposable
         }
     }
 
-    public static FragmentList Of(scoped in RowView row) =>
-        new(row.Large is LargeRow large ? new StoredFragments(large) : new StoredFragments(row.Value));
+    /// <summary>Opens a row. Unless it is a <see cref="LargeRow"/>, its value is copied.</summary>
+    public static FragmentList Of(scoped in RowView row)
+    {
+        if (row.Large is not LargeEdit edit)
+            return new(row.Large is LargeRow large ? new StoredFragments(large) : new StoredFragments(row.Value));
+        using var value = new ByteWriter(row.ValueLength);
+        edit.WriteValue(value);
+        return new(new StoredFragments(value.Written));
+    }
 
     /// <summary>The size of a range of fragments, of which only the first and the next are read.</summary>
     public long BytesOf(int rank, int count)
@@ -94,6 +101,14 @@ internal sealed class FragmentList : IDisposable
         long bytes = _stored.OffsetOf(_stored.Count) + patch.NetBytesAdded;
         ElementWriter.WriteHeader(patch.Header(), Count);
         return bytes;
+    }
+
+    /// <summary>Writes all fragments as the value of a row.</summary>
+    public void Pack(ByteWriter to)
+    {
+        ElementWriter.WriteHeader(to, Count);
+        for (int rank = 0; rank < Count; rank++)
+            ElementWriter.WriteBytes(to, this[rank]);
     }
 
     public void Dispose() => _stored.Dispose();

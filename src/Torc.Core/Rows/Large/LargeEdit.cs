@@ -161,6 +161,30 @@ public sealed class LargeEdit : LargeValue
         RowWriter.Value(_summary, version, _row.Content.Kind, header, expiryMs);
     }
 
+    /// <summary>
+    /// Appends the edited value. Unlike <see cref="Flattened"/>, it does not read the ranges that the edit removes. The
+    /// row must be loaded.
+    /// </summary>
+    public void WriteValue(ByteWriter to)
+    {
+        to.Write(LargeRow.HeaderIn(Summary));
+        long start = 0;
+        for (var pieces = new DifferenceReader(Difference, _row.Summary); pieces.MoveNext(_row.Content.Length);)
+        {
+            CopyUpTo(pieces.Offset);
+            to.Write(pieces.Added);
+            start = pieces.Offset + pieces.Removed;
+        }
+        CopyUpTo(_row.Content.Length);
+
+        void CopyUpTo(long end)
+        {
+            int length = checked((int)(end - start));
+            _row.Content.CopyTo(start, to.GetSpan(length)[..length]);
+            to.Advance(length);
+        }
+    }
+
     /// <summary>Returns a view of the edited row.</summary>
     public void View(Version version, out RowView row) => row = new RowView(version, _summary.Written, this);
 

@@ -1,4 +1,5 @@
 using Torc.Base;
+using Torc.Commands.Json;
 using Torc.Commands.Restore;
 using Torc.Core.Feeds;
 using Torc.Core.Maps;
@@ -120,6 +121,83 @@ public sealed class LargeJsonTests
     }
 
     [Fact]
+    public void A_feed_does_not_read_a_document_that_is_too_large_for_an_entry()
+    {
+        Start(nodes: 3, isPaged: true, recordBytes: 4 << 20);
+        StorePaged(items: 12_000);
+        Loop.AddFeed("f", "k", FeedValues.Old | FeedValues.New);
+
+        ShouldBeCheap("JSON.NUMINCRBY k .head.n 1", "1");
+
+        _client.Read().Single()["truncated"].ShouldBe("1");
+    }
+
+    [Fact]
+    public void A_feed_reads_only_the_fragments_that_a_removal_keeps()
+    {
+        Start(nodes: 3, isPaged: true, recordBytes: 4 << 20, cacheBytes: 1 << 20);
+        StorePaged(items: 40_000);
+        Loop.AddFeed("f", "k", FeedValues.New);
+
+        _client.Run("JSON.ARRTRIM k .items 0 999").ShouldBe("1000");
+
+        _client.Read().Single()["new"].ShouldBe(Document(1_000));
+    }
+
+    [Fact]
+    public void A_feed_reports_a_new_TTL_of_a_document_that_has_not_been_loaded()
+    {
+        Start(nodes: 1, isPaged: true, recordBytes: 4 << 20);
+        StorePaged(items: 3_000);
+        _client.Run("JSON.SET k .head.n 1", "JSON.SET k .head.n 0").ShouldBe("OK OK");
+        Loop.AddFeed("f", "k", FeedValues.New);
+        Loop.Crash(0, new SeededRandom(1));
+
+        _client.Run("EXPIRE k 9000").ShouldBe("1");
+
+        ReadEntry entry = _client.Read().Single();
+        (entry["truncated"] ?? entry["new"]).ShouldBeOneOf("1", Document(3_000));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void One_command_can_change_every_value_of_a_document_that_fits_in_a_record(bool isInTransaction)
+    {
+        Start(nodes: 3, isPaged: true);
+        _client.Run($"JSON.SET k $ {Counters(0)}", "JSON.SET k .u0 0", "EXPIRE k 9000").ShouldBe("OK OK 1");
+        Counters(0).Length.ShouldBeLessThan(RecordBytes / 2);
+        Loop.Elapse(5_000);
+        Loop.RowOf(0, "k")!.IsPaged.ShouldBeTrue();
+
+        string[] change = ["JSON.NUMINCRBY k .* 1"];
+        _client.Run(isInTransaction ? ["MULTI", .. change, "EXEC"] : change).ShouldNotContain("ERR");
+
+        _client.Run("JSON.GET k").ShouldBe(Counters(1));
+        _client.Call("TTL", "k").Integer.ShouldBeInRange(8_000, 9_000);
+
+        static string Counters(int value) =>
+            $"{{{string.Join(',', Enumerable.Range(0, 22_000).Select(at => $"\"u{at}\":{value}"))}}}";
+    }
+
+    [Fact]
+    public void Long_names_and_characters_of_any_length_survive_splitting()
+    {
+        Start(nodes: 1, isPaged: true);
+        const string unit = "x\u00c3\u00a9\u00f0\u009f\u0098\u0080\\u0002"; // one byte for each character
+        string name = new('n', 40_000), text = string.Concat(Enumerable.Repeat(unit, 3_001));
+        _client.Run($"JSON.SET k $ {{\"{name}\":[],\"\":{{}},\"s\":\"{text}\"}}").ShouldBe("OK");
+        Loop.Elapse(5_000);
+
+        _client.Run("JSON.STRAPPEND k .s \"\\ud83d\\ude00\"", "JSON.ARRAPPEND k $.* {}")
+            .ShouldBe("24012 [1 nil nil]");
+
+        _client.Run("JSON.GET k")
+            .ShouldBe($"{{\"{name}\":[{{}}],\"\":{{}},\"s\":\"{text}\u00f0\u009f\u0098\u0080\"}}");
+        _client.Run($"JSON.SET k $ 1.{new string('0', 40_000)}", "JSON.GET k").ShouldBe("OK 1.0");
+    }
+
+    [Fact]
     public void Changes_continue_while_a_replica_is_down_and_reach_it_when_it_returns()
     {
         Start(nodes: 3, isPaged: true);
@@ -187,6 +265,19 @@ public sealed class LargeJsonTests
         _client.Call("FT.SEARCH", "i", "@n:[1 1]").Text.ShouldContain("use NOCONTENT");
     }
 
+    [Fact]
+    public void A_binary_dump_is_converted_only_up_to_the_limit()
+    {
+        const byte arrayWithLongCount = 0x9A, nullItem = 0xF6;
+        byte[] nulls = [arrayWithLongCount, 0, 1, 0, 0, .. Enumerable.Repeat(nullItem, 1 << 16)];
+        using ByteWriter all = new(), part = new();
+
+        JsonCbor.TryConvert(nulls, all, bytesMax: 1 << 20).ShouldBeTrue();
+        JsonCbor.TryConvert(nulls, part, bytesMax: 1_000).ShouldBeFalse();
+
+        part.Length.ShouldBeInRange(1_001, 1_010);
+    }
+
     private static string Item(int number) => $"{{\"n\":{number},\"s\":\"some-longer-text\"}}";
 
     private static string Document(int items) =>
@@ -194,13 +285,15 @@ public sealed class LargeJsonTests
 
     private void Start(
         int nodes, bool isPaged, byte level = ClusterLevel.Newest, int recordBytes = RecordBytes,
-        StorageMode mode = StorageMode.Log)
+        StorageMode mode = StorageMode.Log, int? cacheBytes = null)
     {
         var paging = new PagingOptions
         {
             RowBytesMin = isPaged ? 16 << 10 : int.MaxValue,
             UnpagedBytesMax = isPaged ? 32 << 10 : int.MaxValue,
         };
+        if (cacheBytes is { } bytes)
+            paging = paging with { MemoryBytesMax = bytes, CommandBytesMin = bytes / 4 };
         var options = new NodeOptions { ChunkedRowBytesMin = isPaged ? 32 << 10 : 1 << 20, Paging = paging };
         var storage = new StorageOptions
         {
@@ -210,6 +303,16 @@ public sealed class LargeJsonTests
         };
         _cluster = new IndexedCluster(nodes, partitions: 1, shards: 1, storage, options, levelMax: level);
         _client = new FeedClient(_cluster);
+    }
+
+    /// <summary>Stores a document that is large enough to be paged at once, and trims it.</summary>
+    private void StorePaged(int items)
+    {
+        _client.Run($"JSON.SET k $ {Document(70_000)}", "JSON.SET k .head.n 0").ShouldBe("OK OK");
+        Loop.Elapse(5_000);
+        _client.Run($"JSON.ARRTRIM k .items 0 {items - 1}").ShouldBe($"{items}");
+        Loop.Elapse(5_000);
+        Loop.RowOf(0, "k")!.IsPaged.ShouldBeTrue();
     }
 
     private RowKind KindOf(string key)
