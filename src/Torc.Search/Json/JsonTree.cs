@@ -19,6 +19,7 @@ public sealed class JsonTree : IDisposable
     public const int Root = 0, None = -1;
 
     private byte[] _text;
+    private List<byte[]>? _outgrown; // earlier arrays of the text, of which a caller may still have a span
     private int _length;
     private Entry[] _entries = ArrayPool<Entry>.Shared.Rent(64);
 
@@ -48,7 +49,7 @@ public sealed class JsonTree : IDisposable
         _length += compact.Length + 1;
         if (_length > _text.Length)
         {
-            // The old array does not return to the pool, because a caller may still have a span of it.
+            (_outgrown ??= []).Add(_text);
             byte[] larger = ArrayPool<byte>.Shared.Rent(Math.Max(_length, 2 * _text.Length));
             _text.AsSpan(0, start).CopyTo(larger);
             _text = larger;
@@ -183,6 +184,7 @@ public sealed class JsonTree : IDisposable
 
     public void Dispose()
     {
+        _outgrown?.ForEach(static text => ArrayPool<byte>.Shared.Return(text));
         ArrayPool<byte>.Shared.Return(_text);
         ArrayPool<Entry>.Shared.Return(_entries);
     }

@@ -12,6 +12,9 @@ internal sealed class FragmentText
     /// </summary>
     private const int OverheadFactorMax = 2;
 
+    /// <summary>Marks a member whose value is not a reference.</summary>
+    private const int NoRank = -1;
+
     private readonly FragmentList _list;
     private readonly ByteWriter _to;
     private readonly int _bytesMax;
@@ -25,9 +28,6 @@ internal sealed class FragmentText
 
     private bool HasRoom => _to.Length <= _bytesMax;
 
-    /// <summary>Whether the size of some fragments is enough to tell that their text exceeds a limit.</summary>
-    public static bool IsTooLong(long storedBytes, int bytesMax) => storedBytes > (long)OverheadFactorMax * bytesMax;
-
     /// <summary>
     /// Appends the value that a range of fragments stores. Returns false, with only a part of the value written, if the
     /// buffer would exceed a size.
@@ -35,7 +35,7 @@ internal sealed class FragmentText
     public static bool TryWrite(FragmentList list, int rank, int fragments, ByteWriter to, int bytesMax)
     {
         long bytes = list.BytesOf(rank, fragments);
-        if (IsTooLong(bytes, bytesMax))
+        if (bytes > (long)OverheadFactorMax * bytesMax)
             return false;
         list.Collect(bytes);
         to.GetSpan((int)Math.Min(bytes, bytesMax));
@@ -98,22 +98,29 @@ internal sealed class FragmentText
             int start = text.Length + 1;
             ofLeaf.Clear();
             text.Write(FragmentCodec.ReadObjectLeaf(fragment, ofLeaf));
+            bool hasReferences = JsonReference.IndexIn(text.Written[start..]) >= 0;
             foreach ((long sequence, int length) in ofLeaf)
             {
                 sequences.Add(sequence);
-                members.Add((start, length, rank));
                 ReadOnlySpan<byte> member = text.Written.Slice(start, length);
-                if (JsonReference.IndexIn(member) is >= 0 and int reference)
+                int reference = hasReferences ? JsonReference.IndexIn(member) : -1;
+                members.Add((start, length, reference < 0 ? NoRank : rank));
+                if (reference >= 0)
                     rank += JsonReference.Read(member[reference..], out _);
                 start += length + 1;
             }
         }
-        CollectionsMarshal.AsSpan(sequences).Sort(CollectionsMarshal.AsSpan(members));
         _to.WriteByte((byte)'{');
-        for (int index = 0; index < members.Count && HasRoom; index++)
+        foreach (int index in MemberOrder.Of(CollectionsMarshal.AsSpan(sequences)))
         {
+            if (!HasRoom)
+                return;
             JsonText.WriteCommaIfNeeded(_to);
-            WriteWithReferences(text.Written.Slice(members[index].Start, members[index].Length), members[index].Rank);
+            ReadOnlySpan<byte> member = text.Written.Slice(members[index].Start, members[index].Length);
+            if (members[index].Rank == NoRank)
+                _to.Write(member);
+            else
+                WriteWithReferences(member, members[index].Rank);
         }
         _to.WriteByte((byte)'}');
     }

@@ -20,6 +20,7 @@ internal sealed class FragmentTree : IJsonReferences, IDisposable
     private readonly List<Fragment> _leaves = []; // those that are loaded, in the order of their values
     private readonly List<int> _leafStarts = [];
     private readonly List<(long Sequence, int Length)> _members = [];
+    private (int Reference, LargeValue Value) _enumerated; // saves a lookup for each child
 
     public FragmentTree(FragmentList list, JsonLimits limits)
     {
@@ -29,6 +30,7 @@ internal sealed class FragmentTree : IJsonReferences, IDisposable
         JsonReference.Write(reference, type, list.Count);
         Values = new JsonTree(reference.Written, limits) { References = this };
         _references[JsonTree.Root] = new LargeValue(new Fragment(type, new FragmentSummary(list.Count, 0)));
+        _enumerated = (JsonTree.Root, _references[JsonTree.Root]);
     }
 
     public JsonTree Values { get; }
@@ -48,7 +50,9 @@ internal sealed class FragmentTree : IJsonReferences, IDisposable
 
     public int Child(int reference, int index)
     {
-        LargeValue value = _references[reference];
+        if (_enumerated.Reference != reference)
+            _enumerated = (reference, _references[reference]);
+        LargeValue value = _enumerated.Value;
         if (value.Root.Type == JsonType.Object)
             return (value.Members ??= ListMembers(value.Root))[index];
         if (value.Leaf is null || (uint)(index - value.LeafStart) >= value.Leaf.Values.Length)
@@ -162,7 +166,8 @@ internal sealed class FragmentTree : IJsonReferences, IDisposable
             _references[value] = new LargeValue(root);
             rank += summary.Fragments;
         }
-        leaf.Sequences = [.. _members.Select(static member => member.Sequence)];
+        if (isObject)
+            leaf.Sequences = [.. _members.Select(static member => member.Sequence)];
         leaf.Summary = leaf.Summary with { Count = count, NextSequence = isObject ? leaf.Sequences.Max() + 1 : 0 };
     }
 
@@ -181,13 +186,12 @@ internal sealed class FragmentTree : IJsonReferences, IDisposable
         array.LeafStart = start;
     }
 
-    private List<int> ListMembers(Fragment root)
+    private int[] ListMembers(Fragment root)
     {
         List<long> sequences = [];
         List<int> members = [];
         Add(root);
-        CollectionsMarshal.AsSpan(sequences).Sort(CollectionsMarshal.AsSpan(members));
-        return members;
+        return Array.ConvertAll(MemberOrder.Of(CollectionsMarshal.AsSpan(sequences)), index => members[index]);
 
         void Add(Fragment fragment)
         {
@@ -210,7 +214,7 @@ internal sealed class FragmentTree : IJsonReferences, IDisposable
         public int LeafStart { get; set; }
 
         /// <summary>The members of an object in the order that clients see.</summary>
-        public List<int>? Members { get; set; }
+        public int[]? Members { get; set; }
 
         public byte[]? Text { get; set; }
     }

@@ -145,6 +145,21 @@ public sealed class JsonFragmentModelTests
             Compare(client, ["JSON.DEL", "k", name]).ShouldBe("1");
     }
 
+    [Theory]
+    [InlineData(100)]
+    [InlineData(1_000)]
+    [InlineData(int.MaxValue)]
+    public void Members_are_ordered_by_dense_or_sparse_sequence_numbers(int range)
+    {
+        var random = new SeededRandom(7);
+        long[] sequences = [.. Enumerable.Range(0, 500).Select(_ => (1L << 40) + random.Below(range))];
+
+        int[] order = MemberOrder.Of(sequences.ToArray());
+
+        order.Order().ShouldBe(Enumerable.Range(0, sequences.Length));
+        order.Select(index => sequences[index]).ShouldBe(sequences.Order());
+    }
+
     [Fact]
     public void Damaged_fragments_are_refused_unless_they_are_another_valid_document()
     {
