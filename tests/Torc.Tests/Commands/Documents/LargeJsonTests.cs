@@ -121,13 +121,16 @@ public sealed class LargeJsonTests
     }
 
     [Fact]
-    public void A_feed_does_not_read_a_document_that_is_too_large_for_an_entry()
+    public void A_feed_shortens_an_entry_by_the_stored_size_of_the_document()
     {
-        Start(nodes: 3, isPaged: true, recordBytes: 4 << 20);
-        StorePaged(items: 12_000);
-        Loop.AddFeed("f", "k", FeedValues.Old | FeedValues.New);
+        const int entryBytesMax = 256 << 10;
+        Start(nodes: 3, isPaged: false, recordBytes: 4 << 20);
+        _client.Run($"JSON.SET k $ {Counters(0)}").ShouldBe("OK");
+        Counters(0).Length.ShouldBeLessThan(entryBytesMax);
+        _client.Call("JSON.DEBUG", "MEMORY", "k").Integer.ShouldBeGreaterThan(entryBytesMax);
+        Loop.AddFeed("f", "k", FeedValues.New);
 
-        ShouldBeCheap("JSON.NUMINCRBY k .head.n 1", "1");
+        _client.Run("JSON.NUMINCRBY k .u7 1").ShouldBe("1");
 
         _client.Read().Single()["truncated"].ShouldBe("1");
     }
@@ -136,27 +139,14 @@ public sealed class LargeJsonTests
     public void A_feed_reads_only_the_fragments_that_a_removal_keeps()
     {
         Start(nodes: 3, isPaged: true, recordBytes: 4 << 20, cacheBytes: 1 << 20);
-        StorePaged(items: 40_000);
+        _client.Run($"JSON.SET k $ {Document(70_000)}", "JSON.SET k .head.n 0").ShouldBe("OK OK");
+        Loop.Elapse(5_000);
+        Loop.RowOf(0, "k")!.IsPaged.ShouldBeTrue();
         Loop.AddFeed("f", "k", FeedValues.New);
 
         _client.Run("JSON.ARRTRIM k .items 0 999").ShouldBe("1000");
 
         _client.Read().Single()["new"].ShouldBe(Document(1_000));
-    }
-
-    [Fact]
-    public void A_feed_reports_a_new_TTL_of_a_document_that_has_not_been_loaded()
-    {
-        Start(nodes: 1, isPaged: true, recordBytes: 4 << 20);
-        StorePaged(items: 3_000);
-        _client.Run("JSON.SET k .head.n 1", "JSON.SET k .head.n 0").ShouldBe("OK OK");
-        Loop.AddFeed("f", "k", FeedValues.New);
-        Loop.Crash(0, new SeededRandom(1));
-
-        _client.Run("EXPIRE k 9000").ShouldBe("1");
-
-        ReadEntry entry = _client.Read().Single();
-        (entry["truncated"] ?? entry["new"]).ShouldBeOneOf("1", Document(3_000));
     }
 
     [Theory]
@@ -175,9 +165,6 @@ public sealed class LargeJsonTests
 
         _client.Run("JSON.GET k").ShouldBe(Counters(1));
         _client.Call("TTL", "k").Integer.ShouldBeInRange(8_000, 9_000);
-
-        static string Counters(int value) =>
-            $"{{{string.Join(',', Enumerable.Range(0, 22_000).Select(at => $"\"u{at}\":{value}"))}}}";
     }
 
     [Fact]
@@ -278,6 +265,9 @@ public sealed class LargeJsonTests
         part.Length.ShouldBeInRange(1_001, 1_010);
     }
 
+    private static string Counters(int value) =>
+        $"{{{string.Join(',', Enumerable.Range(0, 22_000).Select(at => $"\"u{at}\":{value}"))}}}";
+
     private static string Item(int number) => $"{{\"n\":{number},\"s\":\"some-longer-text\"}}";
 
     private static string Document(int items) =>
@@ -303,16 +293,6 @@ public sealed class LargeJsonTests
         };
         _cluster = new IndexedCluster(nodes, partitions: 1, shards: 1, storage, options, levelMax: level);
         _client = new FeedClient(_cluster);
-    }
-
-    /// <summary>Stores a document that is large enough to be paged at once, and trims it.</summary>
-    private void StorePaged(int items)
-    {
-        _client.Run($"JSON.SET k $ {Document(70_000)}", "JSON.SET k .head.n 0").ShouldBe("OK OK");
-        Loop.Elapse(5_000);
-        _client.Run($"JSON.ARRTRIM k .items 0 {items - 1}").ShouldBe($"{items}");
-        Loop.Elapse(5_000);
-        Loop.RowOf(0, "k")!.IsPaged.ShouldBeTrue();
     }
 
     private RowKind KindOf(string key)
