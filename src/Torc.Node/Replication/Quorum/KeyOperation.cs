@@ -328,7 +328,7 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
         CompletedRead = finished ?? CompletedRead;
         if (!IsStillHere())
             return;
-        _waitsForStore &= Shard.Store.IsThrottling;
+        _waitsForStore &= Shard.Store is { IsThrottling: true, IsDiskFull: false }; // a full disk may refuse the write
         _waitsForMemory &= Shard.Paging.Memory.IsFull;
         if (_waitsForStore || _waitsForMemory)
             Park(null);
