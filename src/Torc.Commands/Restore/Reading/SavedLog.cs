@@ -156,7 +156,7 @@ public sealed class SavedLog : IDisposable
     {
         for (ushort partition = 0; partition < partitions; partition++)
         {
-            foreach (OwnerRecord record in OwnerRecord.ReadAll(_store!, Files, partition))
+            foreach (OwnerRecord record in OwnerRecord.ReadAll(_store!, Files, partition, out _))
             {
                 yield return (record.Key, record.StorageName);
                 yield return (record.PreviousKey, record.StorageName);

@@ -59,6 +59,12 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
     private IEnumerable<PendingIoWait> Sweep(ChunkOwner owner)
     {
         owner.Readers.Prune();
+        while (!Shard.Chunks.Table.TryRemoveUnreadableRecord(owner, CompletedRead, out ColdRead? cold))
+        {
+            if (cold is null)
+                break; // the log is full, and deleting chunks may be the way to free it
+            yield return new PendingIoWait(cold);
+        }
         while (!TryMark(owner, out ColdRead? cold))
         {
             if (cold is null)
@@ -124,7 +130,8 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
         bool isFlushed = !view.IsAbsent && view.MaxVersion <= Shard.FlushWatermarkOf(owner.Key.Keyspace, owner.Key.Partition);
         if (row is null)
             owner.ClearDamage();
-        owner.IsUnused = owner.IsIdle && !view.IsChunked;
+        // After a restart, no lease shows that the row of a prepared transaction needs the owner's tree nodes.
+        owner.IsUnused = owner.IsIdle && !view.IsChunked && (owner.IsDetached || owner.SeenLockHolder is null);
         (owner.SeenVersion, owner.MarkedMicros) = (view.MaxVersion, Shard.Now.MonotonicMicros);
         owner.NextSweepMicros = hasAllChunks && isUnchanged && !isFlushed && used.Count == owner.Chunks.Count
             && !owner.NeedsIdleCheckpoint && !owner.IsCheckpointing

@@ -31,11 +31,13 @@ internal sealed record OwnerRecord(byte[] StorageName, bool IsDetached, byte[] K
         new(Encode(owner.StorageName), IsDetached: false, Encode(key), Encode(owner.Key));
 
     /// <summary>Reads a partition's records from disk, synchronously.</summary>
-    public static List<OwnerRecord> ReadAll(ShardStore store, IDisk disk, ushort partition)
+    public static List<OwnerRecord> ReadAll(ShardStore store, IDisk disk, ushort partition, out bool isComplete)
     {
         var reader = new Reader();
-        if (store.Counts(KeyspaceSettings.ChunkOwnersId, partition).Records > 0)
+        long count = store.Counts(KeyspaceSettings.ChunkOwnersId, partition).Records;
+        if (count > 0)
             ShardRecovery.Scan(store, disk, KeyspaceSettings.ChunkOwnersId, partition, reader);
+        isComplete = reader.Records.Count >= count;
         return reader.Records;
     }
 

@@ -11,6 +11,8 @@
 //     storage name with one row. An owner that has lost its key is detached, and all of its records are garbage.
 //   - A key without an OwnerRecord uses its own name, unless another owner has that name.
 //   - The OwnerRecord is logged before any row that depends on it, and is removed only after the last such row.
+//   - If an OwnerRecord is unreadable, its key fetches the value from other replicas (NodeScrub). The record is then
+//     outdated, so it is removed, and cannot take effect at a later start.
 //
 // Letting several rows share a storage name would need no handover, but marking would then take time in proportion to
 // all values that were ever renamed from one key.
@@ -27,6 +29,7 @@ internal sealed class OwnerTable(ShardForChunks shard)
 {
     private readonly Dictionary<ulong, List<ChunkOwner>> _byKey = [], _byName = []; // by the hash of the key or name
     private readonly Dictionary<ulong, Dictionary<ChunkOwner, long>> _relatedUntilMicros = []; // by database and key
+    private readonly HashSet<ushort> _damagedPartitions = []; // those with a record that was unreadable at startup
 
     public bool IsEmpty => _byName.Count == 0;
 
@@ -37,7 +40,13 @@ internal sealed class OwnerTable(ShardForChunks shard)
     {
         for (ushort partition = 0; partition < shard.ClusterPartitionCount; partition++)
         {
-            foreach (OwnerRecord record in OwnerRecord.ReadAll(shard.Store, disk, partition))
+            List<OwnerRecord> records = OwnerRecord.ReadAll(shard.Store, disk, partition, out bool isComplete);
+            if (!isComplete)
+            {
+                _damagedPartitions.Add(partition);
+                shard.Paging.Scrub.IsLogDamaged = true;
+            }
+            foreach (OwnerRecord record in records)
             {
                 ChunkOwner owner = Add(OwnerRecord.Decode(record.StorageName, partition));
                 RecordKey key = OwnerRecord.Decode(record.Key, partition);
@@ -103,6 +112,17 @@ internal sealed class OwnerTable(ShardForChunks shard)
         owner.IsRecorded =
             OwnerRecord.Of(owner, owner.Key).TryWrite(shard.Store, owner.Key.Partition, finished, out cold);
         return owner.IsRecorded;
+    }
+
+    /// <summary>
+    /// Removes the record of an owner's storage name if it was unreadable at startup. Returns false if the caller has
+    /// to wait and try again.
+    /// </summary>
+    public bool TryRemoveUnreadableRecord(ChunkOwner owner, ColdRead? finished, out ColdRead? cold)
+    {
+        cold = null;
+        return !_damagedPartitions.Contains(owner.Partition) || owner.IsRecorded || !Contains(owner)
+            || OwnerRecord.TryRemove(shard.Store, owner.StorageName, finished, out cold);
     }
 
     /// <summary>Drops an idle owner and its record. Returns false if the caller has to wait and try again.</summary>

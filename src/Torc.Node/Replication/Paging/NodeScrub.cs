@@ -13,9 +13,7 @@ namespace Torc.Node.Replication.Paging;
 /// node, so it runs slowly while it finds no garbage.
 /// </summary>
 /// <param name="shard">The shard.</param>
-/// <param name="isLogDamaged">
-/// Recovery has skipped corrupt records. A row may then have lost all of its nodes, so the rows are read too, once.
-/// </param>
+/// <param name="isLogDamaged">The initial value of <see cref="IsLogDamaged"/>.</param>
 internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
 {
     private const int NodesPerStep = 16;
@@ -25,7 +23,11 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
     private PendingIo? _running;
     private bool _hasStarted;
 
-    public bool IsLogDamaged => isLogDamaged;
+    /// <summary>
+    /// Recovery has skipped corrupt records. A row may then have lost all of its nodes, or the record that says where
+    /// its chunks are (<see cref="OwnerRecord"/>), so the rows are read too, once. Set it only before the first tick.
+    /// </summary>
+    public bool IsLogDamaged { get; set; } = isLogDamaged;
 
     public bool IsIdle => _hasStarted && _dueMicros.Count == 0 && _running is not { IsOver: false };
 
@@ -36,7 +38,7 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
     public void Request(ushort partition)
     {
         if (shard.Store.Counts(KeyspaceSettings.TreeNodesId, partition).Records > 0
-            || (isLogDamaged && !_hasStarted && shard.ShardOf(partition) == shard.Index))
+            || (IsLogDamaged && !_hasStarted && shard.ShardOf(partition) == shard.Index))
             Schedule(partition);
     }
 
@@ -51,7 +53,7 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
         if (dueMicros > shard.Now.MonotonicMicros)
             return;
         _dueMicros.Remove(next);
-        _running = new Pass(shard, next, readsRows: isLogDamaged && _scrubbed.Add(next)).Start();
+        _running = new Pass(shard, next, readsRows: IsLogDamaged && _scrubbed.Add(next)).Start();
     }
 
     /// <summary>
@@ -106,11 +108,12 @@ internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
 
         private IEnumerable<PendingIoWait> CompleteRowsWithoutNodes()
         {
-            var paged = new PagedKeys(this, partition);
-            foreach (PendingIoWait wait in paged.Run())
+            var chunked = new ChunkedKeys(this, partition);
+            foreach (PendingIoWait wait in chunked.Run())
                 yield return wait;
-            foreach ((byte keyspace, byte[] name) in paged.Found)
+            foreach ((byte keyspace, byte[] name) in chunked.Found)
             {
+                // Once the key has an owner, ChunkSweep notices any missing chunks.
                 ChunkOwner owner = Shard.Chunks.OwnerOf(new RecordKey(keyspace, partition, name));
                 if (_keys.ContainsKey(owner))
                     continue;

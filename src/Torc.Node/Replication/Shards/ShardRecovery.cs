@@ -71,7 +71,10 @@ internal static class ShardRecovery
         return outcome;
     }
 
-    /// <summary>Visits all records of a keyspace in a partition, reading the disk synchronously if necessary.</summary>
+    /// <summary>
+    /// Visits all readable records of a keyspace in a partition, reading the disk synchronously if necessary.
+    /// </summary>
+    /// <exception cref="UnreadableLogException">A read failed, and no other node has the data.</exception>
     internal static void Scan(ShardStore store, IDisk disk, byte keyspace, ushort partition, IScanVisitor visitor)
     {
         ulong from = 0;
@@ -84,7 +87,7 @@ internal static class ShardRecovery
             if (finished is null)
                 from = end;
             else
-                finished.Run(disk);
+                store.ReadAtStartup(finished, disk);
         } while (from != 0 || finished is not null);
     }
 }

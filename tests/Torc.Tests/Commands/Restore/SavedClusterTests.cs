@@ -209,7 +209,7 @@ public sealed class SavedClusterTests
             log.Files.FlipBits(record.File, record.Offset + 32, 1, 1, new SeededRandom(1));
     }
 
-    private static List<LogRecordInfo> RecordsOf(LogBackup log)
+    internal static List<LogRecordInfo> RecordsOf(LogBackup log)
     {
         List<LogRecordInfo> records = [];
         foreach (string file in log.Files.List().Select(static file => file.Name).Where(static name => name.StartsWith("segment", StringComparison.Ordinal)))
@@ -217,7 +217,7 @@ public sealed class SavedClusterTests
         return records;
     }
 
-    private sealed record LogRecordInfo(string File, long Offset, int Bytes, byte Keyspace, string Key);
+    internal sealed record LogRecordInfo(string File, long Offset, int Bytes, byte Keyspace, string Key);
 
     private sealed class RecordCollector(string file, List<LogRecordInfo> records) : IInspectionVisitor
     {

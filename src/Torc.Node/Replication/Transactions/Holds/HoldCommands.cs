@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using Torc.Core.Maps;
 using System.Globalization;
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;

@@ -26,7 +26,7 @@ internal struct RecordSplit
     /// </summary>
     public static bool IsWanted(ShardCore shard, RowKind kind, int rowBytes) =>
         rowBytes > OutboxLimits.ValueBytes(shard.RecordBytesMax) && kind is not (RowKind.None or RowKind.Json)
-        && shard.View.Map!.Level >= ClusterLevel.MovedValues
+        && shard.View.Map?.Level >= ClusterLevel.MovedValues
         && (rowBytes >= shard.Rows.Chunks.BytesMin
             || (PagedValue.Supports(kind) && shard.IsPersistent && !shard.View.IsMultiSite));
 

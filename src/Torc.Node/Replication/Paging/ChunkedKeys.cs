@@ -7,10 +7,10 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Paging;
 
 /// <summary>
-/// Finds a partition's paged rows (collections stored as trees of pages) by reading all of its records, as a step of a
-/// background task. The record of such a row is a manifest that lists the roots of its trees.
+/// Finds a partition's chunked and paged rows by reading all of its records, as a step of a background task. The record
+/// of such a row is a manifest that lists its chunks and the roots of its trees.
 /// </summary>
-internal sealed class PagedKeys(PendingIo task, ushort partition) : IScanVisitor
+internal sealed class ChunkedKeys(PendingIo task, ushort partition) : IScanVisitor
 {
     private const int RecordsPerStep = 128;
 
@@ -29,7 +29,7 @@ internal sealed class PagedKeys(PendingIo task, ushort partition) : IScanVisitor
 
     public void Visit(in RecordView record)
     {
-        if (LocalRows.TryDecode(record, out RowView row) && row.Large?.Manifest?.Trees is not null)
+        if (LocalRows.TryDecode(record, out RowView row) && row.Large?.Manifest is not null)
             Found.Add((_keyspace, record.Key.ToArray()));
     }
 }
