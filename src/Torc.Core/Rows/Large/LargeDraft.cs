@@ -9,17 +9,7 @@ namespace Torc.Core.Rows.Large;
 /// </summary>
 public sealed class LargeDraft(LargeRow row)
 {
-    /// <summary>A byte range in which the draft differs from the original row.</summary>
-    /// <remarks>This is a struct that caches the added length, because every change scans the list of runs.</remarks>
-    private struct Run(long offset)
-    {
-        public long Offset = offset;
-        public readonly List<byte> Added = [];
-        public long Removed;
-        public int AddedCount;
-    }
-
-    private readonly List<Run> _runs = [];
+    private readonly ChangedRanges _changes = new();
     private readonly Stack<(long Offset, long Added, Range Removed)> _undoLog = [];
     private readonly List<byte> _removed = []; // the bytes that the ranges of _undoLog refer to
     private readonly List<(long Offset, long Removed, Range Added)> _pending = []; // the latest edit, not yet applied
@@ -85,8 +75,9 @@ public sealed class LargeDraft(LargeRow row)
         Check.That(!_hasPending && _queueRun is null && edit.Row == row);
         _hasPending = true;
         SetSummary(edit.Summary);
-        int position = 0, next = 0;
-        long gained = 0, shift = 0;
+        int position = 0;
+        long shift = 0;
+        ChangedRanges.Cursor cursor = default;
         while (edit.TryReadReplacement(ref position, out long offset, out long removed, out ReadOnlySpan<byte> added))
         {
             if (removed == 0 && added.IsEmpty)
@@ -94,7 +85,7 @@ public sealed class LargeDraft(LargeRow row)
             _pending.Add((offset + shift, removed, _added.Count..(_added.Count + added.Length)));
             _added.AddRange(added);
             row.AddToTrail(offset + shift, removed, added.Length);
-            MergeIntoRuns(offset + shift, removed, added, ref next, ref gained);
+            _changes.Replace(offset + shift, removed, added, ref cursor);
             shift += added.Length - removed;
         }
     }
@@ -104,8 +95,7 @@ public sealed class LargeDraft(LargeRow row)
     {
         EndQueueRun();
         var patch = new PatchWriter(to);
-        foreach (Run run in _runs)
-            patch.Splice(run.Offset, run.Removed).Write(CollectionsMarshal.AsSpan(run.Added));
+        _changes.WriteSplices(ref patch);
         patch.Header().Write(LargeRow.HeaderIn(_summary));
     }
 
@@ -120,9 +110,8 @@ public sealed class LargeDraft(LargeRow row)
         _undoPaged = null;
         while (_undoLog.TryPop(out (long Offset, long Added, Range Removed) undo))
             row.Content.Replace(undo.Offset, undo.Added, CollectionsMarshal.AsSpan(_removed)[undo.Removed]);
-        foreach (ref readonly Run run in CollectionsMarshal.AsSpan(_runs))
-            row.AddToTrail(run.Offset, run.AddedCount, run.Removed);
-        _runs.Clear();
+        _changes.AddUndoToTrail(row);
+        _changes.Clear();
         if (_firstSummary is not null)
             row.FinishEdit(_firstSummary);
     }
@@ -199,56 +188,5 @@ public sealed class LargeDraft(LargeRow row)
         CollectionsMarshal.SetCount(_removed, saved.End.Value);
         row.Content.CopyTo(offset, CollectionsMarshal.AsSpan(_removed)[saved]);
         _undoLog.Push((offset, added, saved));
-    }
-
-    /// <summary>Merges one replacement into the sorted list of runs.</summary>
-    /// <param name="offset">The offset in the row with all earlier replacements applied.</param>
-    /// <param name="removed">The number of bytes to remove.</param>
-    /// <param name="added">The bytes to insert.</param>
-    /// <param name="next">The index at which to resume the search. All earlier runs end before the offset.</param>
-    /// <param name="gained">The net number of bytes that those earlier runs add.</param>
-    private void MergeIntoRuns(long offset, long removed, ReadOnlySpan<byte> added, ref int next, ref long gained)
-    {
-        Skip(offset, ref next, ref gained);
-        if (added.IsEmpty && next < _runs.Count && _runs[next].Offset + gained == offset + removed)
-        {
-            // The removed bytes end where a run starts, as in a series of pops from the tail.
-            ref Run following = ref CollectionsMarshal.AsSpan(_runs)[next];
-            following.Offset -= removed;
-            following.Removed += removed;
-            return;
-        }
-        if (next == _runs.Count || _runs[next].Offset + gained > offset)
-            _runs.Insert(next, new Run(offset - gained));
-        ref Run run = ref CollectionsMarshal.AsSpan(_runs)[next];
-        int at = (int)(offset - gained - run.Offset);
-        while (true)
-        {
-            int fromAdded = (int)Math.Min(removed, run.Added.Count - at);
-            long untilNext = next + 1 < _runs.Count ? _runs[next + 1].Offset - run.Offset - run.Removed : long.MaxValue;
-            long fromRow = Math.Min(removed - fromAdded, untilNext);
-            run.Added.RemoveRange(at, fromAdded);
-            run.Removed += fromRow;
-            removed -= fromAdded + fromRow;
-            if (removed == 0)
-                break;
-            run.Removed += _runs[next + 1].Removed;
-            run.Added.AddRange(_runs[next + 1].Added);
-            _runs.RemoveAt(next + 1);
-        }
-        run.Added.InsertRange(at, added);
-        run.AddedCount = run.Added.Count;
-    }
-
-    /// <summary>Skips the runs that end before the offset.</summary>
-    private void Skip(long offset, ref int next, ref long gained)
-    {
-        ReadOnlySpan<Run> runs = CollectionsMarshal.AsSpan(_runs);
-        int index = next;
-        long rest = offset - gained;
-        for (; index < runs.Length && runs[index].Offset + runs[index].AddedCount < rest; index++)
-            rest -= runs[index].AddedCount - runs[index].Removed;
-        next = index;
-        gained = offset - rest;
     }
 }
