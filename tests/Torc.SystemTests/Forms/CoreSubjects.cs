@@ -5,7 +5,7 @@ namespace Torc.SystemTests.Forms;
 
 internal sealed class StringSubject(Twin twin, Random random) : Subject(twin, random)
 {
-    public override (int Size, string? Form)[] Stages =>
+    public override (int Size, string Form)[] Stages =>
         [(6, "packed"), (120, "pages"), (640, "chunks"), (1_600, "chunks"), (6, "packed")];
 
     public override void Change()

@@ -32,7 +32,7 @@ public sealed class FormTwinTests(ITestOutputHelper output)
 
     private void PassThroughForms(Twin twin, Subject subject, int changes)
     {
-        foreach ((int size, string? form) in subject.Stages)
+        foreach ((int size, string form) in subject.Stages)
         {
             output.WriteLine($"{DateTime.UtcNow:T} {subject.Key} {size} {form}");
             subject.Resize(size);
@@ -42,7 +42,7 @@ public sealed class FormTwinTests(ITestOutputHelper output)
                 twin.SetMemoryLimit(form == "paged" ? ShortMemory : AmpleMemory);
                 subject.Change();
                 found = twin.Torc("DEBUG", "OBJECT", subject.Key).Text;
-                return form is null || found.EndsWith($"torc_form:{form}", StringComparison.Ordinal);
+                return found.EndsWith($"torc_form:{form}", StringComparison.Ordinal);
             }, details: () => found);
             for (int change = 0; change < changes; change++)
                 subject.Change();

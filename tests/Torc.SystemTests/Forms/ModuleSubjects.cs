@@ -19,8 +19,6 @@ internal sealed class JsonSubject(Twin twin, Random random) : ModeledSubject(twi
 {
     private readonly List<string> _items = [];
 
-    public override (int Size, string? Form)[] Stages => [(6, "packed"), (120, null), (400, null), (6, "packed")];
-
     public override void Change()
     {
         int index = Any();
@@ -100,7 +98,7 @@ internal sealed class BloomSubject(Twin twin, Random random) : ModeledSubject(tw
 
     private int _items;
 
-    public override (int Size, string? Form)[] Stages => [(6, "packed"), (120, "pages"), (800, "chunks")];
+    public override (int Size, string Form)[] Stages => [(6, "packed"), (120, "pages"), (800, "chunks")];
 
     public override void Change()
     {

@@ -8,7 +8,7 @@ internal abstract class Subject(Twin twin, Random random)
     private const string CallFunction = "local function call(name, ...) return redis.call(name, KEYS[1], ...) end";
 
     /// <summary>The sizes to reach in turn, in units of about 500 bytes, and the form that each must have.</summary>
-    public virtual (int Size, string? Form)[] Stages =>
+    public virtual (int Size, string Form)[] Stages =>
         [(6, "packed"), (120, "pages"), (640, "chunks"), (2_400, "paged"), (640, "paged"), (6, "packed")];
 
     /// <summary>If not, the subject compares replies with a model of its own.</summary>
