@@ -41,6 +41,9 @@ public sealed class RequestSteps(int stepBytes)
     /// <summary>Whether progress was lost so often that even waiting for a page could keep it from ending.</summary>
     public bool KeepsRestarting => _restarts > RestartsWithFaultsMax;
 
+    /// <summary>Whether a transaction is continuing the work of an earlier attempt.</summary>
+    public bool HasBeenRelocked => Locks > 1;
+
     /// <summary>Counts the calls of <see cref="OnRowLocked"/>.</summary>
     internal int Locks { get; private set; }
 

@@ -359,9 +359,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         if (_answered < _asked.Count)
             return;
         _loadsFirst |= _phase == Phase.Evaluating && _stillHeld < _asked.Count;
-        if (_phase == Phase.Evaluating && PausedRequests.IsError(_error))
+        if (_phase == Phase.Evaluating && PausedRequests.IsAnyPause(_error))
         {
-            _attempts--; // the next attempt continues the work of this one
+            if (PausedRequests.IsError(_error))
+                _attempts--; // the attempts continue each other's work
             _isRerunPlanned = true;
         }
         if (_phase == Phase.Evaluating && !_error.AsSpan().StartsWith("ERR"u8)

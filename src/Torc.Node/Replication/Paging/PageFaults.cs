@@ -56,6 +56,9 @@ internal struct PageFaults
     /// <summary>Returns a copy for a request that cannot pause, but may have done most of its work already.</summary>
     public readonly PageFaults Finishing(RequestSteps? steps) => this with { Steps = steps, _neverYields = true };
 
+    /// <summary>Returns a copy for a command that waits for the disk within its turn.</summary>
+    public readonly PageFaults WithBlockingReads() => this with { _blocks = true };
+
     /// <summary>Records a fault, and returns whether the request has got further than ever before.</summary>
     public bool Add(PageFaultException fault, Instant now)
     {

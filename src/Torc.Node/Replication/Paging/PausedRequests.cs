@@ -15,6 +15,12 @@ internal sealed class PausedRequests(ShardCore shard)
 {
     public const string Error = "LOADING a long command on this key is still running; try again in a moment";
 
+    /// <summary>
+    /// Pauses a transaction that has not continued any earlier work. That counts as one of its limited attempts,
+    /// because a script that issues other commands each time would never finish.
+    /// </summary>
+    public const string FirstPauseError = Error + " (first attempt)";
+
     private const int CountMax = 64;
 
     private static readonly byte[] ErrorBytes = System.Text.Encoding.ASCII.GetBytes(Error);
@@ -22,6 +28,8 @@ internal sealed class PausedRequests(ShardCore shard)
     private readonly List<(ulong DbKeyHash, ChunkId Arguments, RequestSteps Steps, long UntilMicros)> _paused = [];
 
     public static bool IsError(ReadOnlySpan<byte> text) => text.SequenceEqual(ErrorBytes);
+
+    public static bool IsAnyPause(ReadOnlySpan<byte> text) => text.StartsWith(ErrorBytes);
 
     /// <param name="request">The request, which is about to be answered.</param>
     /// <param name="firstArgument">The earlier arguments differ between its attempts.</param>

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
@@ -205,10 +206,12 @@ internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
     public KeyEventList Run(TransactionRow row, Request request, ByteWriter reply)
     {
         int replyStart = reply.Length;
+        PageFaultException? earlier = row.Fault;
         KeyEventList events = row.Run(request, shard.Now, shard, reply);
         if (row.Fault is { } fault)
         {
-            shard.Paging.Load(new RecordKey(row.StorageKeyspace, (ushort)row.Partition, row.Key), fault);
+            if (fault != earlier)
+                shard.Paging.Load(new RecordKey(row.StorageKeyspace, (ushort)row.Partition, row.Key), fault);
             HasChangedSharedRow |= row.Number < _rowsBefore;
             NoteObstacle(Obstacle.NeedsHolds);
         }

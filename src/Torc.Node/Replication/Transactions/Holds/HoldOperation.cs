@@ -177,7 +177,8 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
                 shard.Park(new RemoteRunRetry(shard, request, faults), shard.Paging.Load(held.RecordKey, fault));
                 return;
             }
-            reply.Error(PausedRequests.Error); // the transaction takes its locks again before they time out
+            // The transaction takes its locks again before they time out.
+            reply.Error(faults.Steps!.HasBeenRelocked ? PausedRequests.Error : PausedRequests.FirstPauseError);
         }
         else
         {

@@ -37,6 +37,9 @@ internal static class RemoteRunCommand
 
     private const int TimeIndex = 3, FirstCommandIndex = 5, StringsPerCommand = 3;
 
+    /// <summary>A fault repeats all earlier commands, so after this many it is cheaper to wait for the disk.</summary>
+    private const int RepeatedCommandsMax = 1_024;
+
     public static CommandSpec Spec => new()
     {
         Name = Name,
@@ -182,9 +185,10 @@ internal static class RemoteRunCommand
         {
             answer.Clear();
             faults.Steps?.BeginCommand(at - first);
+            PageFaults ownFaults = at - first > RepeatedCommandsMax ? faults.WithBlockingReads() : faults;
             KeyEventList events = default;
             if (TryReadCommand(shard, arguments[at], command))
-                events = row.Run(command, now, shard.ForExecution, answer, faults.AfterReplies(reply.Length));
+                events = row.Run(command, now, shard.ForExecution, answer, ownFaults.AfterReplies(reply.Length));
             else
                 answer.LimitError("ERR the key's coordinator does not support this command; upgrade that node"u8);
             string? limitError =

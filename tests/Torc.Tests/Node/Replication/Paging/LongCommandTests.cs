@@ -104,6 +104,18 @@ public sealed class LongCommandTests
         }
     }
 
+    [Fact]
+    public void A_script_whose_commands_differ_in_each_attempt_fails_instead_of_repeating_forever()
+    {
+        const string Script = "return(redis.call('LPOS','k',table.concat(redis.call('TIME'))))";
+        LoopCluster cluster = Open(1, isPaged: true);
+        Fill(cluster, "list");
+
+        RunSlowly(cluster, 0, [$"EVAL {Script} 1 k"]).Reply.ShouldStartWith("-BUSY");
+
+        RunOnBoth(cluster, "RPUSH k more");
+    }
+
     private static LoopCluster Open(int nodes, bool isPaged) => ChunkedCluster.Of(nodes, paging: new PagingOptions
     {
         RowBytesMin = isPaged ? 1_000 : int.MaxValue,
@@ -139,6 +151,7 @@ public sealed class LongCommandTests
             cluster.Run();
         }
         (other.Output.Length / "+OK\r\n".Length).ShouldBeGreaterThanOrEqualTo((elapsedMs / 100) - 1);
+        cluster[client].IsIdle.ShouldBeTrue("the command must end");
         Array.ForEach(nodes, static node => RunHeldReads(node, keepsHolding: false));
         return (cluster[client].TakeOutput(), elapsedMs);
     }

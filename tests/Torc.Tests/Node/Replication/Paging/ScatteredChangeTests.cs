@@ -47,7 +47,9 @@ public sealed class ScatteredChangeTests
     [InlineData("zset")]
     public void A_change_survives_crashes_after_checkpoints_of_a_part_of_it(string type)
     {
-        LoopCluster cluster = Filled(1, type);
+        // Changed leaves can be evicted, so only a very small budget fills up with their edits.
+        const int BudgetBytes = 128 << 10;
+        LoopCluster cluster = Filled(1, type, paging: Tight with { MemoryBytesMax = BudgetBytes });
         cluster[0].HeldReads = new();
         RunOnBoth(cluster, [.. Changes(type, Elements)]);
 
@@ -58,7 +60,7 @@ public sealed class ScatteredChangeTests
             byte[] header = cluster.RowOf(0, "k")!.Manifest!.Header;
             if (cluster[0].HeldReads!.TryDequeue(out (int Shard, ColdRead Read) next))
                 cluster[0].Read(next.Shard, next.Read);
-            cluster.RowOf(0, "k")!.MemoryBytes.ShouldBeLessThan(2 * MemoryBytes);
+            cluster.RowOf(0, "k")!.MemoryBytes.ShouldBeLessThan(2 * BudgetBytes);
             byte[] after = cluster.RowOf(0, "k")!.Manifest!.Header;
             if (after.SequenceEqual(header) || PatchPosition.Decode(after).IsAtStart)
                 continue;
@@ -72,6 +74,22 @@ public sealed class ScatteredChangeTests
         partial.ShouldBeGreaterThan(1);
         cluster.Restart();
         ShouldEqualModel(cluster, type);
+    }
+
+    [Fact]
+    public void A_long_transaction_is_not_repeated_for_each_page_that_its_last_commands_miss()
+    {
+        LoopCluster cluster = Filled(1, "hash", residentBytes: MemoryBytes);
+        RunOnBoth(cluster, "MULTI");
+        RunOnBoth(cluster, [.. Enumerable.Repeat("HINCRBY k counter 1", 5_000)]);
+        RunOnBoth(cluster, [.. Enumerable.Range(0, 50).Select(static n => $"HSTRLEN k f{n * 60}")]);
+        cluster[0].Disks[0].IsCached = static () => false;
+        cluster.ShardOf(0).Paging.Cache.EvictDownTo(bytesMax: 0);
+        long faults = cluster.ShardOf(0).Paging.Faults;
+
+        RunOnBoth(cluster, "EXEC");
+
+        (cluster.ShardOf(0).Paging.Faults - faults).ShouldBeInRange(1, 10);
     }
 
     [Fact]
@@ -105,9 +123,12 @@ public sealed class ScatteredChangeTests
             ? $"HSET k {string.Join(' ', batch.Select(static n => $"{(n % 2 == 0 ? "new" : "f")}{n * 4} changed"))}"
             : $"ZADD k {string.Join(' ', batch.Select(static n => $"{n * 7919 % Elements}.5 m{n * 4}"))}");
 
-    private LoopCluster Filled(int nodes, string type, byte level = ClusterLevel.Newest)
+    private LoopCluster Filled(
+        int nodes, string type, byte level = ClusterLevel.Newest, long residentBytes = 1 << 26,
+        PagingOptions? paging = null)
     {
-        LoopCluster cluster = ChunkedCluster.Of(nodes, paging: Tight, levelMax: level);
+        LoopCluster cluster =
+            ChunkedCluster.Of(nodes, residentBytes: residentBytes, paging: paging ?? Tight, levelMax: level);
         foreach (int[] batch in Enumerable.Range(0, Elements).Chunk(20))
         {
             string items = string.Join(' ', batch.Select(n => type switch
