@@ -1,5 +1,6 @@
 using Torc.Core.Rows;
 using Torc.Node.Clients.Streaming;
+using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.Dumps;
 
@@ -7,8 +8,12 @@ namespace Torc.Commands.Dumps;
 /// Converts the payload of RESTORE to packed elements, a piece at a time. It reads the encodings that Redis and Torc
 /// use for large lists, sets, sorted sets and hashes without field TTLs. Its reader has to check for duplicates.
 /// </summary>
-internal sealed class DumpedElements(PlanSteps steps, RowKind kind) : IPieceSource
+/// <param name="steps">The command.</param>
+/// <param name="kind">The type of the collection.</param>
+/// <param name="bytesMax">The limit for all elements, because a compressed payload can expand almost 90 times.</param>
+internal sealed class DumpedElements(PlanSteps steps, RowKind kind, long bytesMax) : IPieceSource
 {
+    private long _convertedBytes;
     private int _offset; // 0 before the header has been read
     private int _left; // elements, or the nodes of a quicklist
 
@@ -21,13 +26,21 @@ internal sealed class DumpedElements(PlanSteps steps, RowKind kind) : IPieceSour
 
     public PlanStep Read(ByteWriter to) => PlanStep.Run(ReadPiece(to));
 
-    public void Restart() => _offset = 0;
+    public void Restart()
+    {
+        _offset = 0;
+        _convertedBytes = 0;
+    }
 
     private IEnumerable<PlanStep> ReadPiece(ByteWriter to)
     {
         yield return steps.Yield();
+        int start = to.Length;
         if (!TryConvert(to))
             yield return steps.Fail(DumpCommands.BadDataError);
+        _convertedBytes += to.Length - start;
+        if (_convertedBytes > bytesMax)
+            yield return steps.Fail($"{ErrorKinds.ValueTooLarge}: the limit is {bytesMax} bytes");
     }
 
     private bool TryConvert(ByteWriter to)

@@ -1,3 +1,5 @@
+using Torc.Commands.Json;
+using Torc.Commands.Json.Fragments;
 using Torc.Commands.Streaming;
 using Torc.Commands.Types;
 using Torc.Core.Rows;
@@ -71,7 +73,10 @@ internal sealed class LongRestore(PlanSteps steps)
     private IEnumerable<PlanStep> LoadElements(DataType type)
     {
         _upload = new ValueUpload(steps, KeyAt, type.Kind);
-        IPieceSource elements = new DumpedElements(steps, type.Kind);
+        // A node without files sorts in memory, so it must stop before the upload would find the value too large.
+        long bytesMax =
+            Node.Shards[0].IsPersistent ? long.MaxValue : Node.Shards[0].Chunks.BytesMaxOf(Arguments[KeyAt]);
+        IPieceSource elements = new DumpedElements(steps, type.Kind, bytesMax);
         if (type.Kind != RowKind.List)
             elements = new SortedPieces(steps, elements, type.Kind, ElementOrder.ByName)
             {
@@ -96,6 +101,12 @@ internal sealed class LongRestore(PlanSteps steps)
         bool isTooLong = Payload.Length > bytesMax, isValid = false;
         if (!isTooLong)
             yield return steps.Yield(() => isValid = TryConvert(value, bytesMax, indexedBytesMin, out isTooLong));
+        FragmentShape shape = steps.Options.Commands.JsonFragments;
+        if (isValid && !isTooLong && type.Kind == RowKind.Json && value.Length > shape.TextBytesMax)
+        {
+            type = DataTypes.Of(RowKind.JsonFragments);
+            yield return steps.Yield(() => isTooLong = !JsonDocumentType.TryFragment(value, shape, 2 * bytesMax));
+        }
         if (isTooLong)
         {
             yield return steps.Fail($"{CommandErrors.StringOverLimit}: RESTORE can create a value of this type with "

@@ -79,6 +79,22 @@ internal class JsonDocumentType(RowKind kind = RowKind.Json) : ModuleType(kind, 
         }
     }
 
+    /// <summary>Replaces a document's text with its fragments. Returns false if they would exceed a size.</summary>
+    internal static bool TryFragment(ByteWriter value, FragmentShape shape, long bytesMax)
+    {
+        try
+        {
+            Fragment root = FragmentBuilder.Split(value.Written, shape, new WriteLimit(bytesMax));
+            value.Clear();
+            FragmentBuilder.Pack(root, value);
+            return true;
+        }
+        catch (JsonRefusalException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Converts JSON text to its compact form. Returns false if JSON.SET would refuse it.</summary>
     internal static bool TryCompact(ReadOnlySpan<byte> text, ByteWriter value)
     {

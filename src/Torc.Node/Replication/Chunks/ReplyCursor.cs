@@ -126,9 +126,10 @@ internal sealed class ReplyCursor
         Nodes?.TrimFetched();
         while (FillPiece() is { } fault)
         {
-            foreach (PendingIoWait wait in Nodes!.Fetch(task, fault.Nodes))
+            bool isCold = fault.Fault == PageFault.Cold; // otherwise a leaf's edits do not fit its stored form
+            foreach (PendingIoWait wait in isCold ? Nodes!.Fetch(task, fault.Nodes) : [])
                 yield return wait;
-            if (!Nodes.HasFetched(fault.Nodes[0]))
+            if (!isCold || !Nodes!.HasFetched(fault.Nodes[0]))
                 _phase = Phase.Lost;
         }
         _isProducing = false;

@@ -1,6 +1,7 @@
 using System.Text;
 using Torc.Base;
 using Torc.Commands.Dumps;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Notifications;
 using Torc.Storage;
@@ -139,6 +140,61 @@ public sealed class LongCommandTests
     }
 
     [Theory]
+    [InlineData(1, "DEL gone")]
+    [InlineData(3, "DEL gone")]
+    [InlineData(3, "PEXPIRE gone 5")]
+    public void A_source_that_no_longer_exists_counts_as_empty(int nodes, string removal)
+    {
+        var cluster = new StreamingCluster(ValueForm.Pages, nodes);
+        cluster.Fill("set", "a");
+        cluster.Ask("SADD gone member");
+        cluster.Ask(removal).ShouldBe(":1\r\n");
+        cluster.Loop.WallMs += 1_000;
+
+        cluster.Ask("SUNIONSTORE u a gone").ShouldBe(":600\r\n");
+    }
+
+    [Theory]
+    [InlineData(ValueForm.Pages, 1)]
+    [InlineData(ValueForm.Paged, 4)]
+    public void A_long_JSON_document_is_restored_as_fragments(ValueForm form, int nodes)
+    {
+        var cluster = new StreamingCluster(form, nodes);
+        cluster.Ask("JSON.SET a $ []");
+        string item = $"[{string.Join(',', Enumerable.Range(0, 2_000).Select(static n => $"\"item{n}\""))}]";
+        for (int count = 0; count < 15; count++)
+            cluster.Ask("JSON.ARRAPPEND", "a", "$", item).ShouldNotStartWith("-");
+        string dump = cluster.AskInMulti("DUMP a").Split("\r\n", 2)[1][..^2];
+
+        cluster.Ask("RESTORE", "b", "0", dump).ShouldBe("+OK\r\n");
+
+        cluster.Loop.RowOf(cluster.Client.ReplicasOf("b")[0], "b")!.Kind.ShouldBe(RowKind.JsonFragments);
+        foreach (string key in (string[])["a", "b"])
+            cluster.Ask($"JSON.SET {key} $[7][1500] 1").ShouldBe("+OK\r\n");
+        cluster.Ask("JSON.GET b $[7]").ShouldBe(cluster.Ask("JSON.GET a $[7]"));
+    }
+
+    [Theory]
+    [InlineData(ValueForm.Pages)]
+    [InlineData(ValueForm.Paged)]
+    public void A_sort_with_a_limit_gives_the_same_result_in_short_steps(ValueForm form)
+    {
+        var cluster = new StreamingCluster(form, nodes: 3, options: new() { Paging = new() { StepBytes = 500 } });
+        foreach (string type in (string[])["set", "zset", "list"])
+            cluster.Fill(type, type);
+        cluster.Loop.Elapse(500);
+        string[] sorted = [.. Enumerable.Range(0, 600).Select(StreamingCluster.Member).Order(StringComparer.Ordinal)];
+
+        foreach (string type in (string[])["set", "zset", "list"])
+        {
+            cluster.Ask($"SORT {type} ALPHA LIMIT 5 3").ShouldBe(ArrayOf(sorted[5..8]));
+            cluster.AskInMulti($"SORT {type} ALPHA DESC LIMIT 1 2").ShouldBe(ArrayOf(sorted[^2], sorted[^3]));
+            cluster.Ask($"SORT {type} ALPHA LIMIT 20 5 STORE d").ShouldBe(":5\r\n");
+            cluster.Ask("LRANGE d 0 -1").ShouldBe(ArrayOf(sorted[20..25]));
+        }
+    }
+
+    [Theory]
     [MemberData(nameof(Clusters))]
     public void A_long_dump_restores_the_same_value(ValueForm form, int nodes)
     {
@@ -217,6 +273,9 @@ public sealed class LongCommandTests
         cluster.Ask("RESTORE", "k", "1", valid, "REPLACE", "ABSTTL").ShouldBe("+OK\r\n");
         cluster.Ask("EXISTS k").ShouldBe(":0\r\n");
     }
+
+    private static string ArrayOf(params string[] elements) =>
+        $"*{elements.Length}\r\n{string.Concat(elements.Select(static each => $"${each.Length}\r\n{each}\r\n"))}";
 
     private static string SetDump(int count, string[] members)
     {

@@ -1,4 +1,5 @@
 using Torc.Base;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Clients.Sessions;
 using Torc.Tests.Node.Replication.HotKeys;
 using Torc.Tests.Node.Replication.Paging;
@@ -102,6 +103,40 @@ public sealed class StreamedReplyTests
         cluster.Client.Session.Output.Length.ShouldBeLessThan(expected.Length / 3);
         cluster.Resume().ShouldBe(expected);
         cluster.Loop.Elapse(8_000);
+        cluster.Loop.StoredNodes(0).ShouldBe(0);
+    }
+
+    [Theory]
+    [MemberData(nameof(Values))]
+    public void A_slow_client_gets_one_version_while_the_value_is_renamed_and_evicted(ValueForm form, string type)
+    {
+        var cluster = new StreamingCluster(form, nodes: 3);
+        var random = new SeededRandom(11);
+        cluster.Fill(type, "k");
+        cluster.Loop.Elapse(500);
+        cluster.Fill(type, "k", first: 600, count: 40); // leaves changed leaves that can be evicted
+        string expected = cluster.AskInMulti(Reads[type][0]);
+
+        cluster.SendAndStall(Reads[type][0]);
+        cluster.ClientNode = 1;
+        cluster.Ask("RENAME k {k}new").ShouldBe("+OK\r\n");
+        for (int round = 1; round <= 4; round++)
+        {
+            cluster.Fill(type, "{k}new", first: round * 1_000, count: 150);
+            cluster.Fill(type, "k", first: round * 1_000, count: 100);
+            cluster.Ask([.. Removal(type, random).Select(static word => word == "k" ? "{k}new" : word)])
+                .ShouldNotStartWith("-");
+            EvictNodes(cluster);
+            cluster.Loop.Elapse(1_200);
+        }
+        cluster.Ask("RENAME k {k}new").ShouldBe("+OK\r\n");
+        cluster.Ask("DEL {k}new").ShouldBe(":1\r\n");
+        cluster.Loop.Elapse(12_000);
+        EvictNodes(cluster);
+        cluster.ClientNode = 0;
+
+        cluster.Resume().ShouldBe(expected);
+        cluster.Loop.Elapse(150_000);
         cluster.Loop.StoredNodes(0).ShouldBe(0);
     }
 
@@ -263,6 +298,17 @@ public sealed class StreamedReplyTests
         cluster.Ask("SMEMBERS k").ShouldStartWith("*600\r\n");
         cluster.Ask("SUNIONSTORE copy k").ShouldBe(":600\r\n");
         cluster.OpenCursors.ShouldBe(0);
+    }
+
+    private static void EvictNodes(StreamingCluster cluster)
+    {
+        for (int node = 0; node < cluster.Nodes; node++)
+        {
+            NodeCache cache = cluster.Loop.ShardOf(node).Paging.Cache;
+            long bytesMax = cache.BytesMax;
+            cache.EvictDownTo(0);
+            cache.EvictDownTo(bytesMax);
+        }
     }
 
     private static string[] Removal(string type, SeededRandom random)

@@ -31,7 +31,7 @@ internal sealed class StreamingCluster
     public StreamingCluster(ValueForm form, int nodes, byte levelMax = ClusterLevel.Newest, NodeOptions? options = null)
     {
         options ??= new NodeOptions();
-        var paging = new PagingOptions
+        PagingOptions paging = options.Paging with
         {
             RowBytesMin = 2 << 10,
             UnpagedBytesMax = 8 << 10,
