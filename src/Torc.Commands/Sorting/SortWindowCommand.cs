@@ -1,6 +1,7 @@
 using Torc.Commands.Collections;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
+using Torc.Core.Rows.Steps;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 
@@ -35,8 +36,9 @@ internal static class SortWindowCommand
         if (!context.TryElements(kind, out ElementReader elements))
             return;
         SortOptions.TryParse(context.Arguments, mayStore: true, out SortOptions options);
-        List<byte[]> window =
-            options.KeepsOrder && kind != RowKind.Set ? Slice(elements, options) : Select(elements, options);
+        List<byte[]> window = options.KeepsOrder && kind != RowKind.Set
+            ? Slice(elements, options)
+            : Select(elements, options, CommandProgress.Of(context.Row));
         using var packed = new ByteWriter();
         ElementWriter.WriteHeader(packed, window.Count);
         foreach (byte[] element in window)
@@ -61,37 +63,51 @@ internal static class SortWindowCommand
     /// Keeps the elements up to the window's end in a heap, whose root is the last of them. An element that is not a
     /// number is returned alone, so that the SORT fails on it.
     /// </summary>
-    private static List<byte[]> Select(ElementReader elements, SortOptions options)
+    private static List<byte[]> Select(ElementReader elements, SortOptions options, CommandProgress progress)
     {
         (int first, int count) = options.Limit(elements.Remaining);
         first = count == 0 ? 0 : first; // an empty window keeps nothing, but SORT still checks the numbers
         int direction = options.IsDescending ? -1 : 1;
-        var kept = new PriorityQueue<byte[], (double Number, byte[] Name)>(
-            Comparer<(double Number, byte[] Name)>.Create((left, right) => Compare(right.Number, right.Name, left)));
-        long bytes = 0;
+        var lastFirst =
+            Comparer<(double Number, byte[] Name)>.Create((left, right) => Compare(right.Number, right.Name, left));
+        Selection state = progress.Resume<Selection>();
+        PriorityQueue<byte[], (double Number, byte[] Name)> kept = state.Kept ??= new(lastFirst);
+        elements.Skip(state.Examined);
         while (elements.MoveNext())
         {
             double number = 0;
             if (!options.KeepsOrder && !options.IsAlphabetic && !SortKey.TryNumber(elements.Name, out number))
                 return [elements.Name.ToArray()];
-            if (kept.Count == first + count)
+            int bytes = elements.Name.Length + ElementOverheadBytes;
+            bool isFull = kept.Count == first + count;
+            if (!isFull || (kept.TryPeek(out _, out (double, byte[]) last) && Compare(number, elements.Name, last) < 0))
             {
-                if (!kept.TryPeek(out _, out (double, byte[]) last) || Compare(number, elements.Name, last) >= 0)
-                    continue;
-                bytes -= kept.Dequeue().Length + ElementOverheadBytes;
+                elements.CheckMemory(state.KeptBytes + (isFull ? 0 : bytes));
+                state.KeptBytes += bytes - (isFull ? kept.Dequeue().Length + ElementOverheadBytes : 0);
+                byte[] name = elements.Name.ToArray();
+                kept.Enqueue(name, (number, name));
             }
-            byte[] name = elements.Name.ToArray();
-            kept.Enqueue(name, (number, name));
-            elements.CheckMemory(bytes += name.Length + ElementOverheadBytes);
+            state.Examined++;
+            progress.Advance(bytes);
         }
-        List<byte[]> window = [];
-        while (window.Count < count)
-            window.Add(kept.Dequeue());
+        // The heap stays as it is, because a transaction may run this handler again.
+        List<byte[]> window = [.. kept.UnorderedItems.OrderBy(static item => item.Priority, lastFirst).Take(count)
+            .Select(static item => item.Element)];
         if (!options.IsDescending)
             window.Reverse();
         return window;
 
         int Compare(double number, ReadOnlySpan<byte> name, (double Number, byte[] Name) other) =>
             direction * (number == other.Number ? name.SequenceCompareTo(other.Name) : number.CompareTo(other.Number));
+    }
+
+    /// <summary>The progress of <see cref="Select"/> between its steps.</summary>
+    private sealed class Selection
+    {
+        public PriorityQueue<byte[], (double Number, byte[] Name)>? Kept { get; set; }
+
+        public long KeptBytes { get; set; }
+
+        public int Examined { get; set; }
     }
 }
