@@ -31,7 +31,9 @@ internal static class LongMerges
         MergeOptions.TryParse(arguments, isStoring ? 2 : 1, combination, isStoring, out MergeOptions options);
         int[] order = MergeOptions.OrderOf(combination, sources.Length, source => sources[source].Count);
         double[] weights = [.. order.Select(source => options.Weight(arguments, source))];
-        var byName = new MemberMerge(steps, order.Select(source => sources[source]), combination, Fold);
+        var merge = new MemberMerge(steps, order.Select(source => sources[source]), combination, Fold);
+        // A paged result needs the members again for its name index.
+        IPieceSource byName = isStoring ? new CachedPieces(steps, merge) : merge;
         var byScore = new SortedPieces(steps, byName, RowKind.SortedSet, ElementOrder.ByScore);
         if (isStoring)
         {
@@ -59,9 +61,10 @@ internal static class LongMerges
     public static IEnumerable<PlanStep> StoreRange(PlanSteps steps, IReadOnlyList<byte[]> parts)
     {
         var range = new CollectionSource(steps, parts[0]);
-        var byName = new SortedPieces(steps, range.Elements, RowKind.SortedSet, ElementOrder.ByName);
+        var byScore = new CachedPieces(steps, range.Elements);
+        var byName = new SortedPieces(steps, byScore, RowKind.SortedSet, ElementOrder.ByName);
         yield return PlanStep.Run(
-            ComputedReply.Store(steps, 1, [(2, range.Version)], RowKind.SortedSet, range.Elements, byName));
+            ComputedReply.Store(steps, 1, [(2, range.Version)], RowKind.SortedSet, byScore, byName));
     }
 
     private static PlanStep Open(PlanSteps steps, IReadOnlyList<byte[]> parts, out CollectionSource[] sources)

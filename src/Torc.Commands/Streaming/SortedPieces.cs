@@ -39,8 +39,6 @@ internal sealed class SortedPieces(PlanSteps steps, IPieceSource unsorted, RowKi
     /// <summary>The error with which the command fails if two elements are equal, or null if they may be.</summary>
     public string? DuplicateError { get; init; }
 
-    private long MemoryBytes => Math.Max(steps.Options.Paging.CommandBytesMin, steps.Options.StreamedReplyBytesMin);
-
     private int BlockBytes => Math.Min(
         Math.Min(BlockBytesMax, steps.Options.ReplyPieceBytes),
         steps.Context.Session.Node.SingleRecordCommandBytes / 2);
@@ -66,13 +64,13 @@ internal sealed class SortedPieces(PlanSteps steps, IPieceSource unsorted, RowKi
         for (unsorted.Restart(); !unsorted.IsAtEnd;)
         {
             yield return unsorted.Read(run);
-            if (run.Length < MemoryBytes / RunDivisor && !unsorted.IsAtEnd)
+            if (run.Length < steps.MemoryBytes / RunDivisor && !unsorted.IsAtEnd)
                 continue;
             byte[] sorted = [];
             yield return steps.Yield(() => sorted = SortRun(run));
             run.Clear();
             _keptBytes += sorted.Length;
-            if (_keptBytes <= MemoryBytes || !steps.Context.Session.Node.Shards[0].IsPersistent)
+            if (_keptBytes <= steps.MemoryBytes || !steps.Context.Session.Node.Shards[0].IsPersistent)
                 _runs.Add(new MemoryPieces(sorted, BlockBytes));
             else
                 yield return PlanStep.Run(Spill(sorted));

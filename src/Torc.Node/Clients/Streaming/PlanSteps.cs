@@ -52,6 +52,9 @@ internal sealed class PlanSteps
 
     public NodeOptions Options => Context.Session.Node.Options;
 
+    /// <summary>The size of the intermediate results that one stage of the command may keep in memory.</summary>
+    public long MemoryBytes => Math.Max(Options.Paging.CommandBytesMin, Options.StreamedReplyBytesMin);
+
     public ReplyOutput Output { get; }
 
     /// <summary>The write that the command has prepared, which is committed after its last step.</summary>

@@ -8,7 +8,6 @@ using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
-using Torc.Tests.Architecture;
 using Torc.Tests.Commands.Indexes;
 using Torc.Tests.Node;
 using Torc.Tests.Node.Replication.Paging;
@@ -22,7 +21,6 @@ namespace Torc.Tests.Commands.Growth;
 public sealed partial class GrowthTests
 {
     private const int Nodes = 3, SmallSize = 1_000, SizeFactor = 10, ExcessMax = 3, Calls = 5;
-    private const string KnownCliffsPath = "tests/Torc.Tests/testdata/known-cliffs.txt";
 
     /// <summary>Smaller counts are noise, such as one more level of a tree, or changed pages that need no cache.</summary>
     private static readonly (string Name, long Floor, Func<LoopCluster, long> Total)[] Counters =
@@ -69,18 +67,15 @@ public sealed partial class GrowthTests
     public void A_command_costs_what_Redis_documents_when_its_value_is_ten_times_as_large(Form form, string value)
     {
         Subject small = new(form, value, SmallSize), large = new(form, value, SizeFactor * SmallSize);
-        Dictionary<string, string> cliffs = [];
+        List<string> cliffs = [];
 
         foreach (string line in GrowthCases.CasesOf(value))
         {
             if (FindCliff(line, small, large) is { } cliff)
-                cliffs[$"{form} {value}: {line}"] = cliff;
+                cliffs.Add($"{line}: {cliff}");
         }
 
-        string[] known = [.. Repository.Read(KnownCliffsPath).Split('\n')
-            .Where(line => line.StartsWith($"{form} {value}: ", StringComparison.Ordinal))];
-        string.Join('\n', cliffs.ExceptBy(known, static cliff => cliff.Key)).ShouldBeEmpty();
-        known.Except(cliffs.Keys).ShouldBeEmpty($"these cliffs are gone, so remove them from {KnownCliffsPath}");
+        string.Join('\n', cliffs).ShouldBeEmpty();
     }
 
     private static string? FindCliff(string line, Subject small, Subject large)
