@@ -20,6 +20,8 @@ public sealed record PagingCoverage
 
     public long Handovers { get; init; }
 
+    public long StreamedReplies { get; init; }
+
     public long CrashesInCheckpoints { get; init; }
 
     public long CrashesInSweeps { get; init; }
@@ -40,6 +42,7 @@ public sealed record PagingCoverage
         Sweeps = Sweeps + other.Sweeps,
         FetchedNodes = FetchedNodes + other.FetchedNodes,
         Handovers = Handovers + other.Handovers,
+        StreamedReplies = StreamedReplies + other.StreamedReplies,
         CrashesInCheckpoints = CrashesInCheckpoints + other.CrashesInCheckpoints,
         CrashesInSweeps = CrashesInSweeps + other.CrashesInSweeps,
         CheckedReads = CheckedReads + other.CheckedReads,
@@ -51,7 +54,7 @@ public sealed record PagingCoverage
         $"paging: {Conversions} conversions, {Checkpoints} checkpoints, {Faults} faults, {Evictions} evictions, "
         + $"{Sweeps} sweeps, {FetchedNodes} fetched nodes, {CrashesInCheckpoints} crashes in checkpoints and "
         + $"{CrashesInSweeps} in sweeps, {CheckedReads} checked reads, {OrphanChecks} orphan checks, "
-        + $"{Handovers} handovers, up to {HeightMax} levels";
+        + $"{Handovers} handovers, {StreamedReplies} streamed replies, up to {HeightMax} levels";
 
     /// <summary>Returns the counts of a process that is exiting.</summary>
     internal static PagingCoverage Of(NodeHost host, bool isCrash) => host.Shards.Aggregate(
@@ -59,6 +62,7 @@ public sealed record PagingCoverage
         {
             CrashesInCheckpoints = isCrash && IsCheckpointing(host) ? 1 : 0,
             CrashesInSweeps = isCrash && IsSweeping(host) ? 1 : 0,
+            StreamedReplies = host.Shards.Sum(static shard => shard.Shard.Cursors.OpenedTotal),
         },
         static (sum, shard) => sum.Plus(Of(shard.Shard.Paging)));
 

@@ -77,6 +77,7 @@ public sealed record PagingWorkload
                 Paging = DrawOptions(rowBytesMin, random),
                 ChunkedRowBytesMin = (int)random.Between(16, 400),
                 ChunkBytes = (int)random.Between(32, 200),
+                StreamedReplyBytesMin = 128 << random.Fork("streaming").Below(9),
             },
             Storage = settings.Storage with
             {

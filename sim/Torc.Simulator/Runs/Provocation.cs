@@ -100,7 +100,11 @@ internal static class Provocation
             Faults = strict.Faults,
             Workload = paged.Workload with { Clients = 0 },
             Ordered = OrderedCommands.None,
-            Node = paged.Node with { OperationTimeoutMs = 300 },
+            Node = paged.Node with
+            {
+                OperationTimeoutMs = 300,
+                StreamedReplyBytesMin = strict.Node.StreamedReplyBytesMin,
+            },
             Paging = new PagingWorkload { Clients = 6, AwaitsCleanup = defect == Defect.RetiredTreeForgotten },
         };
     }

@@ -18,9 +18,10 @@ internal sealed class ReplyCursors(ShardForChunks shard, Func<ulong> actor)
     private const int CountMax = 4_096;
 
     private readonly OrderedDictionary<ulong, ReplyCursor> _open = [];
-    private ulong _openedCount;
 
     public int Count => _open.Count;
+
+    public long OpenedTotal { get; private set; }
 
     /// <summary>Takes a snapshot of a row, and writes the handle of its cursor as the request's reply.</summary>
     public void Open(Request request, in RowView row, ContentRange range, ReplyProducer producer, ByteWriter reply)
@@ -32,7 +33,7 @@ internal sealed class ReplyCursors(ShardForChunks shard, Func<ulong> actor)
             return;
         }
         var large = (LargeRow)row.Large!;
-        ulong id = StableHash.Combine(actor(), ++_openedCount);
+        ulong id = StableHash.Combine(actor(), (ulong)++OpenedTotal);
         request.Attempt.Cursor = id;
         _open.Add(id, new ReplyCursor(shard, large, range, producer));
         byte[][] arguments = [.. Enumerable.Range(0, request.Arguments.Count)

@@ -30,5 +30,6 @@ public sealed class PagingRunTests
     {
         Conversions: > 0, Checkpoints: > 0, Faults: > 0, Evictions: > 0, Sweeps: > 0, FetchedNodes: > 0,
         CrashesInCheckpoints: > 0, CheckedReads: > 0, OrphanChecks: > 0, Handovers: > 0, HeightMax: >= 3,
+        StreamedReplies: > 0,
     };
 }
