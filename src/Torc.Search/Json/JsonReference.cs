@@ -51,8 +51,8 @@ public static class JsonReference
     /// <summary>Returns the number of fragments in the reference that the text begins with, or 0.</summary>
     public static int Read(ReadOnlySpan<byte> text, out int length)
     {
-        Utf8Parser.TryParse(text[1..], out int fragments, out int digits);
+        bool isNumber = Utf8Parser.TryParse(text[1..], out int fragments, out int digits);
         length = 1 + digits;
-        return Math.Max(fragments, 0);
+        return isNumber ? Math.Max(fragments, 0) : 0;
     }
 }
