@@ -199,7 +199,11 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     {
         // A paged row has no Replay, which applies its journal to its trees, until it is opened.
         if (large.Row is { Replay: null, IsPaged: true })
+        {
             shard.Paging.Open(key, large.Row);
+            if (IsDamaged(key)) // the row was unloaded since, and must not look intact to repair
+                large.Row.Suspend();
+        }
         large.NoteAccess(shard);
         large.Row.FlattenedBytesMax = Math.Max(FullValueLimit.BytesMax, shard.RecordBytesMax);
     }

@@ -36,6 +36,22 @@ public sealed class UnnoticedLossTests
     }
 
     [Fact]
+    public void A_damaged_row_is_repaired_although_it_has_been_unloaded()
+    {
+        LoopCluster cluster = ClusterWithPagedHash();
+        cluster.Ask(0, "HLEN", "h").ShouldBe(":10000");
+        ChunkId lost = cluster.ListNodes(0, "h").Last(static node => node.Level == 0).Id;
+        Lose(cluster, 0, lost);
+        cluster.ShardOf(0).Chunks.OwnerOf(Key).Trees.OnLost(lost, cluster.RowOf(0, "h")!);
+        cluster.StoreOf(0).LargeRows.TryUnload(0).ShouldBeTrue();
+
+        cluster.Elapse(10_000);
+
+        cluster.ShardOf(0).Chunks.IsDamaged(Key).ShouldBeFalse();
+        cluster.ListNodes(0, "h").ShouldContain(node => node.Id == lost);
+    }
+
+    [Fact]
     public void A_row_survives_the_loss_of_a_tree_node_that_an_edit_has_replaced()
     {
         LoopCluster cluster = ClusterWithPagedHash();
