@@ -86,17 +86,18 @@ internal sealed class MemoryGovernor(
         }
     }
 
-    /// <summary>Returns how much the process will grow for the transactions that are waiting for room.</summary>
+    /// <summary>Returns how much the process will grow for the commands that need room.</summary>
     private long LimitTransactions(MemoryLimits limits, long resident, long now)
     {
         long wanted = transactions.WantedBytes(now);
-        long reusable = wanted == 0 ? 0 : ReusableBytes();
+        long planned = Math.Max(wanted, transactions.KeptBytes(now));
+        long reusable = planned == 0 ? 0 : ReusableBytes();
         transactions.BytesMax = IsEnforcing ? limits.TransactionBytes : long.MaxValue;
         transactions.RoomBytes = limits.TransactionCeilingBytes - resident + reusable;
         _ticksWithoutRoom = wanted > 0 && wanted > transactions.RoomBytes ? _ticksWithoutRoom + 1 : 0;
         if (_ticksWithoutRoom >= TicksBeforeCompaction && HasMuchFreeHeap(limits.ProcessBytes))
             _compactor.Request(now);
-        return limits.CanShrinkStores ? Math.Max(0, wanted - reusable) : 0;
+        return limits.CanShrinkStores ? Math.Max(0, planned - reusable) : 0;
     }
 
     /// <summary>

@@ -4,7 +4,7 @@ using Torc.Platform.Runtime;
 namespace Torc.Hosting.Turns;
 
 /// <summary>
-/// A pool of outboxes, the buffers in which shards collect their replies and messages. Large outboxes are discarded, so
+/// A pool of outboxes, the buffers in which shards collect their replies and messages. Large buffers are released, so
 /// that a burst does not retain memory indefinitely.
 /// </summary>
 internal sealed class OutboxPool
@@ -27,12 +27,8 @@ internal sealed class OutboxPool
 
     internal void Return(Outbox outbox)
     {
-        if (outbox.ReplyBytes.Length > PooledReplyBytesMax)
-        {
-            outbox.ReplyBytes.Dispose();
-            return;
-        }
         outbox.Clear();
+        outbox.ReplyBytes.ClearAndTrim(PooledReplyBytesMax);
         if (_last is null)
             _last = outbox;
         else

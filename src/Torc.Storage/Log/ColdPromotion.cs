@@ -19,8 +19,11 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
 
     private const int RememberedMin = 1 << 12, RememberedMax = 1 << 24;
 
-    /// <summary>A record that is larger than 1/256 of a segment is never promoted.</summary>
-    private const int RecordSizeDivisor = 256;
+    /// <summary>
+    /// A record of up to 1/256 of a segment can always be promoted. So can one of up to 1/16, if it fits into the window
+    /// below, because otherwise each GETBIT on a bitmap of a few megabytes would read all of it from disk.
+    /// </summary>
+    private const int RecordSizeDivisor = 256, LongRecordSizeDivisor = 16;
 
     /// <summary>
     /// Copying a long record costs several times as much as reading it, so it is promoted only if it is read again
@@ -35,6 +38,10 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
 
     public long PromotedTotal { get; private set; }
 
+    private long RecordBytesMax => Math.Clamp(
+        limit.BytesMax / LongWindowDivisor, options.SegmentBytes / RecordSizeDivisor,
+        options.SegmentBytes / LongRecordSizeDivisor);
+
     /// <summary>
     /// Considers promoting a record that was just read from disk. On success, <paramref name="located"/> has the new
     /// address, but its bytes still refer to the read buffer.
@@ -45,7 +52,7 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
         if (options.LargeRows?.HoldsChunks(key.Keyspace) == true)
             return false;
         int bytes = located.Record.Length;
-        if (bytes > options.SegmentBytes / RecordSizeDivisor || !IsSecondRead(key.Hash, bytes) || !log.HasSpareCapacity)
+        if (bytes > RecordBytesMax || !IsSecondRead(key.Hash, bytes) || !log.HasSpareCapacity)
             return false;
         if (mover.Move(located.Segment!, located.Offset, located.Record, located.Header, key.Hash, AppendPriority.Put, out long to) != MoveOutcome.Moved)
             return false;

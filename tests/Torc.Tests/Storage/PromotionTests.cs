@@ -36,6 +36,17 @@ public sealed class PromotionTests : IDisposable
     }
 
     [Fact]
+    public void A_long_record_is_promoted_too()
+    {
+        _harness.Put(new Name(0, 0, "bitmap"), new Row(RecordFlags.None, 1, new string('b', SegmentBytes / 20)));
+        Load();
+
+        ReadsFromDisk("bitmap").ShouldBeTrue();
+        ReadsFromDisk("bitmap").ShouldBeTrue();
+        ReadsFromDisk("bitmap").ShouldBeFalse();
+    }
+
+    [Fact]
     public void A_promoted_record_survives_a_crash_before_its_new_copy_is_flushed()
     {
         Load();

@@ -67,6 +67,18 @@ internal sealed class FragmentList : IDisposable
         _stored.ReserveMemory(_collectedBytes);
     }
 
+    /// <summary>
+    /// Like <see cref="Collect"/>, for the text of a value. A text that outweighs everything before it is usually the
+    /// whole reply, and needs no room for parsing or for further growth.
+    /// </summary>
+    public void CollectText(long bytes)
+    {
+        if (bytes <= _collectedBytes)
+            Collect(bytes);
+        else
+            _stored.ReserveMemoryForReply(_collectedBytes += bytes);
+    }
+
     /// <summary>Replaces the document with a tree whose stored fragments have ranks in this list.</summary>
     public void Replace(Fragment root)
     {

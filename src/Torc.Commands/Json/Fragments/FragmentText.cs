@@ -37,7 +37,7 @@ internal sealed class FragmentText
         long bytes = list.BytesOf(rank, fragments);
         if (bytes > (long)OverheadFactorMax * bytesMax)
             return false;
-        list.Collect(bytes);
+        list.CollectText(bytes);
         to.GetSpan((int)Math.Min(bytes, bytesMax));
         var writer = new FragmentText(list, to, bytesMax);
         writer.WriteValue(FragmentCodec.TypeOf(list[rank]), rank, rank + fragments);

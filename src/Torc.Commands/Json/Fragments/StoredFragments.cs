@@ -41,5 +41,8 @@ internal sealed class StoredFragments : IDisposable
     /// <inheritdoc cref="LargeRow.ReserveMemory"/>
     public void ReserveMemory(long bytes) => _large?.ReserveMemory(bytes);
 
+    /// <inheritdoc cref="LargeRow.ReserveMemoryForReply"/>
+    public void ReserveMemoryForReply(long bytes) => _large?.ReserveMemoryForReply(bytes);
+
     public void Dispose() => _packed?.Dispose();
 }

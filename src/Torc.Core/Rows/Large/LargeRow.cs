@@ -355,6 +355,10 @@ public sealed class LargeRow : LargeValue
     /// </summary>
     public void ReserveMemory(long bytes) => Elements.CheckMemory(Math.Min(bytes, Paged?.Cache.CommandBytesMax ?? 0));
 
+    /// <summary>Like <see cref="ReserveMemory"/>, for bytes that are only copied to the reply.</summary>
+    public void ReserveMemoryForReply(long bytes) =>
+        Paged?.Cache.CheckMemoryForReply(Math.Min(bytes, Paged.Cache.CommandBytesMax));
+
     /// <summary>Adds one element to either end of a list.</summary>
     public LargeEdit Push(Version version, long expiryMs, bool atHead, ReadOnlySpan<byte> element)
     {

@@ -42,6 +42,10 @@ internal static class CommandMemory
     internal static void CheckCollectedMemory(this NodeCache cache, long bytes) =>
         Demand(cache, bytes, CopiesOfValue, GrowthFactor);
 
+    /// <summary>Checks the memory for a reply whose size is known. Call it before writing the reply.</summary>
+    internal static void CheckMemoryForReply(this NodeCache cache, long bytes) =>
+        Demand(cache, bytes, cache.Access.EarlierReplyBytes is null ? CopiesOfReply : CopiesOfValue, growthFactor: 1);
+
     /// <summary>Checks the memory for copying an entire value. Call it before making the copy.</summary>
     internal static void CheckMemoryForCopy(this NodeCache cache, long length, int elements)
     {

@@ -117,6 +117,9 @@ public sealed class PeerBuffer(Outbox? owner = null)
 {
     private const int ShrunkBytesMax = 4 << 10;
 
+    /// <summary>Hundreds of outboxes are pooled, each with two buffers for every peer.</summary>
+    private const int RetainedBytesMax = 256 << 10;
+
     private readonly ByteWriter _bytes = new();
     private int _frameStart = -1;
     private int _messageStart;
@@ -127,6 +130,8 @@ public sealed class PeerBuffer(Outbox? owner = null)
 
     /// <summary>Bytes of all frames so far.</summary>
     public int Length => _bytes.Length;
+
+    internal int Capacity => _bytes.Capacity;
 
     /// <summary>The newest message with its header, for <see cref="Add"/>. Valid until this buffer changes.</summary>
     public ReadOnlySpan<byte> LastMessage => _bytes.Written[_messageStart..];
@@ -181,7 +186,7 @@ public sealed class PeerBuffer(Outbox? owner = null)
     public void Clear()
     {
         Check.That(!_isInMessage);
-        _bytes.ClearAndTrim(_shrinks ? ShrunkBytesMax : int.MaxValue);
+        _bytes.ClearAndTrim(_shrinks ? ShrunkBytesMax : RetainedBytesMax);
         _shrinks = false;
         _frameStart = -1;
     }

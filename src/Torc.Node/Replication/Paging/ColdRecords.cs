@@ -1,3 +1,4 @@
+using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Chunks;
 using Torc.Storage;
@@ -97,12 +98,12 @@ internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
     private bool TryStart(in Entry entry, bool mayStayInMemory)
     {
         FindOutcome found = shard.Store.Find(entry.Key, null, out RecordView record, out _);
-        bool isTooLong = found == FindOutcome.Found && !record.IsLarge
-            && record.Row.Length > shard.Store.LargeRows.RowBytesMax;
-        if (shard.Chunks.IsBusy(entry.Key) || !(found == FindOutcome.Cold || isTooLong))
+        bool isDue = found == FindOutcome.Cold || (found == FindOutcome.Found && !record.IsLarge
+            && (record.Row.Length > shard.Store.LargeRows.RowBytesMax || ChunkManifest.IsManifest(record.Row)));
+        if (shard.Chunks.IsBusy(entry.Key) || !isDue)
             return false;
         ChunkOwner owner = shard.Chunks.OwnerOf(entry.Key);
-        owner.Start(new Conversion(owner, mayStayInMemory));
+        owner.Start(new Conversion(owner, entry.Length, mayStayInMemory));
         _running.Add((owner, entry.Length));
         return true;
     }
@@ -118,7 +119,7 @@ internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
     /// <summary>
     /// Loads the record into an in-memory collection (a large row), and starts to write that as a tree of pages.
     /// </summary>
-    private sealed class Conversion(ChunkOwner owner, bool mayStayInMemory) : PendingIo(owner.Shard)
+    private sealed class Conversion(ChunkOwner owner, long length, bool mayStayInMemory) : PendingIo(owner.Shard)
     {
         protected override IEnumerable<PendingIoWait> Run()
         {
@@ -127,13 +128,25 @@ internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
                 cold.UsesPool = true;
                 yield return new PendingIoWait(cold);
             }
+            if (HasBeenChunked())
+                Shard.Chunks.Load(owner.Key);
             CompletedRead?.Release();
-            while (owner.IsRunning<RowCheckpoint>()) // a long row is first split into chunks
+            // A long row is first split into chunks.
+            while (owner.IsRunning<RowCheckpoint>() || owner.IsRunning<RowLoad>())
                 yield return PendingIoWait.NextTickOrLogWrite;
             PagedRows paging = Shard.Paging;
             if (owner.Row is LargeRow { IsPaged: false } row && paging.MayPage(owner.Key, row)
                 && (!mayStayInMemory || paging.Memory.IsUnderPressure))
                 paging.Page(owner, row);
         }
+
+        /// <summary>
+        /// Whether the record has been replaced by the manifest of about the same value, as happens when another
+        /// replica has begun to page it.
+        /// </summary>
+        private bool HasBeenChunked() => owner.Row is null
+            && Shard.Rows.Read(owner.Key, CompletedRead, Shard.Outbox, out _, out _) == FindOutcome.Found
+            && owner.Row is { IsLoaded: false, IsPaged: false } row && row.Length <= 2 * length
+            && Shard.Paging.MayPage(owner.Key, row);
     }
 }

@@ -170,7 +170,10 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
         return found != FindOutcome.Cold && Shard.Store.Forget(_source.KeyOf(node)) == PutOutcome.Done;
     }
 
-    /// <summary>Reads a node into the cache, and returns the disk read that it is waiting for, if any.</summary>
+    /// <summary>
+    /// Reads a node into the cache, and returns what a command has to wait for: the disk read, or the next turn if the
+    /// node has arrived already. Returns null if the load is waiting for other replicas.
+    /// </summary>
     public ColdRead? Load(ChunkId node, bool holdsRecordView)
     {
         if (_loads.TryGetValue(node, out TreeNodeLoad? load))
@@ -180,7 +183,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
             owner.Start(load);
         else
             owner.RunNow(load);
-        return load.IsOver ? null : load.Awaited;
+        return load.IsOver ? PendingIoWait.Yield.DiskRead : load.Awaited;
     }
 
     public void OnLoaded(ChunkId node) => _loads.Remove(node);

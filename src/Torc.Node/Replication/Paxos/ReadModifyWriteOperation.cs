@@ -176,12 +176,18 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         ReferenceEquals(Request.Spec.Name, HoldCommands.Rewrite)
             || ReferenceEquals(Request.Spec.Name, NameOrderCommand.Name);
 
-    protected override void Reset()
+    public override void TrimBuffers()
     {
-        base.Reset();
+        base.TrimBuffers();
         _row.ClearAndTrim(RetainedBytesMax);
         _requestIds.ClearAndTrim(RetainedBytesMax);
         _difference.ClearAndTrim(RetainedBytesMax);
+        _edit = null; // it refers to its row
+    }
+
+    protected override void Reset()
+    {
+        base.Reset();
         _isCounted = Request.Session is null && Request.Attempt.IsCountedInStatistics;
         _expired = default;
         _earlier = EarlierOutcome.Unknown;
@@ -190,7 +196,6 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _retractsAttempt = false;
         _isUnrecorded = false;
         _batch.Clear();
-        _edit = null;
         _replyVersion = Version.None;
         _maySkipRead = true;
         _yieldsUntilMicros = 0;

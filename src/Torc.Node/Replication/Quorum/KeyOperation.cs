@@ -318,6 +318,13 @@ internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), I
     /// <summary>Clears the state of the previous request.</summary>
     protected abstract void Reset();
 
+    /// <summary>
+    /// Releases the buffers of a large value when the operation enters the pool, where it may stay for a long time.
+    /// </summary>
+    public virtual void TrimBuffers()
+    {
+    }
+
     protected abstract void OnStart();
 
     public void Resume(ColdRead? finished)

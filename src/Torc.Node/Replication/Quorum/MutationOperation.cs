@@ -96,12 +96,16 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         CpuCache.Prefetch(_write, WritePhase.PrefetchBytes);
     }
 
-    protected override void Reset()
+    public override void TrimBuffers()
     {
-        _write.Reset();
         _delta.ClearAndTrim(RetainedBytesMax);
         _reply.ClearAndTrim(RetainedBytesMax);
         _earlierReply?.ClearAndTrim(RetainedBytesMax);
+    }
+
+    protected override void Reset()
+    {
+        _write.Reset();
         _stamp = VersionLowerBound = Version.None;
         _restamps = 0;
         Events = default;

@@ -52,10 +52,14 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     public ReadOperation(ShardForQuorum shard)
         : base(shard) => _read = new ReadPhase(this, this);
 
-    protected override void Reset()
+    public override void TrimBuffers()
     {
         _read.Reset(RetainedBytesMax);
         _earlyReply.ClearAndTrim(RetainedBytesMax);
+    }
+
+    protected override void Reset()
+    {
         _followers.Clear();
         _followersEnded = 0;
         _isFollowing = _lackedChunks = false;
@@ -68,6 +72,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     {
         if (!_read.IsActive && !_isFollowing)
             return;
+        TrimBuffers();
         Reset();
         Shard.Operations.AssignNewId(this);
         if (MayCoordinate)

@@ -67,6 +67,11 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     {
         base.Reset();
         Phase = UpdatePhase.Local;
+    }
+
+    public override void TrimBuffers()
+    {
+        base.TrimBuffers();
         ReadPhase.Reset(RetainedBytesMax);
     }
 

@@ -21,6 +21,8 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
     private readonly ByteWriter _forwarded = new(); // the reply to a request without a local client
     private int _start;
 
+    public void TrimBuffers(int retainedBytesMax) => _forwarded.ClearAndTrim(retainedBytesMax);
+
     /// <summary>Returns the buffer for a request's reply. <see cref="End"/> sends it.</summary>
     public ByteWriter Begin(Request request)
     {

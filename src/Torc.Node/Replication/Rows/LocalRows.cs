@@ -85,6 +85,13 @@ internal sealed class LocalRows(
     /// </summary>
     public bool MayFlagFieldExpiries { get; set; }
 
+    /// <summary>Releases the buffers of large rows. No view of a row may be in use.</summary>
+    public void TrimBuffers(int retainedBytesMax)
+    {
+        _joined.ClearAndTrim(retainedBytesMax);
+        _merged.ClearAndTrim(retainedBytesMax);
+    }
+
     /// <summary>Whether any replicated row of the partition is stored here.</summary>
     public bool HasRowsIn(ushort partition)
     {

@@ -58,6 +58,8 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     /// <summary>The number of parked edits that wait for storage, by the hash of their database and key.</summary>
     public Dictionary<ulong, int> StalledEdits { get; } = [];
 
+    public void TrimBuffers(int retainedBytesMax) => _edited.ClearAndTrim(retainedBytesMax);
+
     public void Handle(ushort from, in PeerMessage message, ColdRead? finished)
     {
         if (message.Partition >= shard.ClusterPartitionCount || !TryHandle(from, message, finished))

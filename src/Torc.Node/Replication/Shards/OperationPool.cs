@@ -77,6 +77,7 @@ internal sealed class OperationPool(Shard shard)
         if (operation is not KeyOperation { IsReusable: true, IsPooled: false } ended)
             return;
         ended.IsPooled = true;
+        ended.TrimBuffers();
         switch (ended)
         {
             case ReadOperation read when _reads.Count < FreeMax:

@@ -679,9 +679,20 @@ public sealed class Shard
     /// <summary>Deletes some expired keys. It is separate so that the host can time it.</summary>
     public void SweepExpired() => Expiry.OnTick();
 
+    /// <summary>Keeps one large value from enlarging the scratch buffers for the rest of the process's life.</summary>
+    private void TrimBuffers()
+    {
+        const int RetainedBytesMax = 256 << 10;
+        ScratchRow.ClearAndTrim(RetainedBytesMax);
+        Rows.TrimBuffers(RetainedBytesMax);
+        ReplicaRequests.TrimBuffers(RetainedBytesMax);
+        Replies.TrimBuffers(RetainedBytesMax);
+    }
+
     /// <summary>Does all the work of a tick except deleting expired keys.</summary>
     public void TickWithoutExpiry()
     {
+        TrimBuffers();
         Eviction.OnTick();
         Sampler.OnTick();
         Coalescing.OnTick();

@@ -20,9 +20,12 @@ public sealed class TransactionMemory
     /// <summary>A transaction that has not polled for this long has stopped waiting.</summary>
     private const long PollMicrosMax = 100_000;
 
+    /// <summary>After a command had to wait, the host keeps room until no such command has come for this long.</summary>
+    private const long KeptMicros = 5_000_000;
+
     private long _reservedBytes, _unusedBytes; // unused: reserved but not allocated yet
     private long _wantsRoomUntilMicros;
-    private long _commandBytes, _commandWaitsUntilMicros;
+    private long _commandBytes, _commandWaitsUntilMicros, _keptUntilMicros;
     private long _oldestWaitMicros, _oldestWaitsUntilMicros; // when the oldest wait began, and when it lapses
 
     /// <summary>The limit for one transaction, and for all reservations together. The host sets it.</summary>
@@ -43,6 +46,9 @@ public sealed class TransactionMemory
         (nowMicros < _wantsRoomUntilMicros ? Interlocked.Read(ref _unusedBytes) : 0)
         + (nowMicros < _commandWaitsUntilMicros ? _commandBytes : 0);
 
+    /// <summary>The room that the host should keep free, so that a recurring command does not wait each time.</summary>
+    public long KeptBytes(long nowMicros) => nowMicros < _keptUntilMicros ? _commandBytes : 0;
+
     /// <summary>
     /// Returns whether the process has room for a command that allocates all its memory immediately, and otherwise asks
     /// the host to make room. Such a command needs no reservation, because the host's next measurement includes its
@@ -55,10 +61,13 @@ public sealed class TransactionMemory
         if (bytes <= RoomBytes)
         {
             RoomBytes -= bytes;
+            if (nowMicros < _keptUntilMicros && bytes > _commandBytes / 4)
+                _keptUntilMicros = nowMicros + KeptMicros;
             return true;
         }
         _commandBytes = nowMicros < _commandWaitsUntilMicros ? Math.Max(_commandBytes, bytes) : bytes;
         _commandWaitsUntilMicros = nowMicros + PollMicrosMax;
+        _keptUntilMicros = nowMicros + KeptMicros;
         return false;
     }
 

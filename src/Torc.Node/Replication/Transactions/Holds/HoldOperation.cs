@@ -267,10 +267,15 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
             Start();
     }
 
+    public override void TrimBuffers()
+    {
+        base.TrimBuffers();
+        _row.ClearAndTrim(RetainedBytesMax);
+    }
+
     protected override void Reset()
     {
         base.Reset();
-        _row.ClearAndTrim(RetainedBytesMax);
         _state = State.Acquiring;
         _sinceMicros = Shard.Now.MonotonicMicros;
         _stamp = Version.None;

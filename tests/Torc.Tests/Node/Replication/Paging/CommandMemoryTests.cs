@@ -123,6 +123,26 @@ public sealed class CommandMemoryTests
         cluster.Ask(0, "LRANGE", "l", "0", "-1").Split(Element).Length.ShouldBe(3_001);
     }
 
+    [Fact]
+    public void Room_is_kept_free_while_a_command_that_had_to_wait_recurs()
+    {
+        LoopCluster cluster = WithLists(nodes: 1, Paging, elements: 3_000, "l");
+        TransactionMemory memory = WithoutRoom(cluster);
+        string[] sort = ["SORT", "l", "ALPHA", "LIMIT", "0", "2000"];
+        cluster.Ask(0, sort);
+
+        for (int second = 0; second < 10; second++)
+        {
+            cluster.Elapse(1_000);
+            memory.KeptBytes(cluster.Now.MonotonicMicros).ShouldBeGreaterThan(4_000_000);
+            memory.RoomBytes = 100_000_000;
+            cluster.Ask(0, sort);
+        }
+        cluster.Elapse(6_000);
+
+        memory.KeptBytes(cluster.Now.MonotonicMicros).ShouldBe(0);
+    }
+
     private static TransactionMemory WithoutRoom(LoopCluster cluster)
     {
         TransactionMemory memory = cluster[0].Node.TransactionMemory;

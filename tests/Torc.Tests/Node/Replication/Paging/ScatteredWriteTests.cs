@@ -30,6 +30,23 @@ public sealed class ScatteredWriteTests
     }
 
     [Fact]
+    public void A_write_does_not_wait_for_a_tick_if_its_leaves_arrive_right_after_their_misses()
+    {
+        var random = new SeededRandom(3);
+        var options = new PagingOptions { UnpagedBytesMax = 128 << 10, MemoryBytesMax = 2 << 20 };
+        LoopCluster cluster = ChunkedCluster.Of(1, residentBytes: 5 << 20, paging: options);
+        Load(cluster, random);
+        cluster.Elapse(20_000);
+        int reads = 0;
+        cluster[0].Disks[0].IsCached = () => reads++ % 2 == 1;
+
+        for (int write = 0; write < 20; write++)
+            cluster[0].CallPipelined(Add([(random.Below(Members), write)])).ShouldBe(":0");
+
+        reads.ShouldBeGreaterThan(20);
+    }
+
+    [Fact]
     public void The_changed_leaves_of_a_deleted_key_leave_the_cache()
     {
         LoopCluster cluster = ScaledCluster.Of(1, isPaged: true);
