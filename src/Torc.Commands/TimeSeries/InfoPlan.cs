@@ -6,8 +6,8 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.TimeSeries;
 
 /// <summary>
-/// TS.INFO. The sample count is not stored, so the samples of a paged (disk-backed) series are counted in steps,
-/// between which other commands can run.
+/// TS.INFO. If the head of a paged (disk-backed) series lacks the number of samples, or most of them have expired, they
+/// are counted in steps, between which other commands can run.
 /// </summary>
 internal sealed class InfoPlan : LinksPlan
 {

@@ -34,6 +34,9 @@ internal static class SeriesAccess
     /// <param name="head">The new encoded metadata, or empty to keep the current metadata.</param>
     public static void Store(ref WriteContext context, scoped in SeriesRow row, scoped ReadOnlySpan<byte> head)
     {
+        uint closedSamples = context.MayCountSamples ? row.CountClosedSamples() : 0;
+        if (closedSamples != row.Head.ClosedSamples || (closedSamples > 0 && !head.IsEmpty))
+            head = ((head.IsEmpty ? row.Head : new SeriesHead(head)) with { ClosedSamples = closedSamples }).Encode();
         if (!context.TryOpenElements(Kind, out ElementTable elements))
             return;
         row.Store(ref elements, head);

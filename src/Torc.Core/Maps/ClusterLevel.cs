@@ -326,6 +326,9 @@ public static class ClusterLevel
     /// <summary>From this level on a large JSON document is stored in fragments.</summary>
     public const byte JsonFragments = 10;
 
+    /// <summary>From this level on a long time series stores the number of its samples.</summary>
+    public const byte SampleCounts = 10;
+
     /// <summary>From this level on a rename within a partition gives a value's chunks to the new key.</summary>
     public const byte Handovers = 10;
 

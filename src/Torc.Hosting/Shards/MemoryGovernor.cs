@@ -58,6 +58,9 @@ internal sealed class MemoryGovernor(
     /// <summary>Whether a memory limit is being enforced on the stores. May be read from any thread.</summary>
     internal bool IsEnforcing { get; private set; }
 
+    private bool AreStoresAtMinimum =>
+        _shares.IsLimitTooLow && _usedBytes.Sum() <= _shares.StoresBytes + (_shares.StoresBytes / FreeHeapDivisor);
+
     /// <summary>
     /// Measures memory and updates the limits. Call it at every tick interval, from one thread that does not wait for
     /// the shards.
@@ -94,6 +97,8 @@ internal sealed class MemoryGovernor(
         long reusable = planned == 0 ? 0 : ReusableBytes();
         transactions.BytesMax = IsEnforcing ? limits.TransactionBytes : long.MaxValue;
         transactions.RoomBytes = limits.TransactionCeilingBytes - resident + reusable;
+        transactions.OverdraftBytes =
+            resident <= limits.TransactionCeilingBytes && AreStoresAtMinimum ? 2 * transactions.KeptBytes(now) : 0;
         _ticksWithoutRoom = wanted > 0 && wanted > transactions.RoomBytes ? _ticksWithoutRoom + 1 : 0;
         if (_ticksWithoutRoom >= TicksBeforeCompaction && HasMuchFreeHeap(limits.ProcessBytes))
             _compactor.Request(now);

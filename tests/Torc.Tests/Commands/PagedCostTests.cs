@@ -183,9 +183,11 @@ public sealed class PagedCostTests
         _paged.Elapse(2_000);
         _paged.RowOf(0, "t")!.Length.ShouldBeGreaterThan(512 << 10);
 
-        Ask("TS.INFO t").ShouldContain($"totalSamples :{samples} ");
-        Ask("TS.CREATE sums").ShouldBe("+OK");
         long pages = PagesRead();
+        Ask("TS.INFO t").ShouldContain($"totalSamples :{samples} ");
+        (PagesRead() - pages).ShouldBeLessThan(PagesMax);
+        Ask("TS.CREATE sums").ShouldBe("+OK");
+        pages = PagesRead();
         Ask("TS.CREATERULE t sums AGGREGATION sum 10").ShouldBe("+OK");
         (PagesRead() - pages).ShouldBeLessThan(_paged.RowOf(0, "t")!.Length / (4 << 10));
 

@@ -29,7 +29,7 @@ internal sealed class SeriesBuilder : IDisposable
             EndBlock();
         ElementWriter.WriteHeader(value, _blockCount + 1);
         value.Write(_blocks.Written);
-        ElementWriter.WriteBytes(value, head.Encode());
+        ElementWriter.WriteBytes(value, (head with { ClosedSamples = 0 }).Encode());
     }
 
     public void Dispose()

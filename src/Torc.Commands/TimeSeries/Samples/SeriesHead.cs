@@ -37,17 +37,22 @@ internal readonly record struct SeriesSettings(
 /// <summary>
 /// A series' metadata: its settings, labels and roll-up links. Numbers are varints, and strings are length-prefixed.
 /// <code>
-///  retention | chunk bytes | policy u8 | uncompressed u8 | IGNORE's time difference | its value difference f64
+///  retention | sizes | policy u8 | uncompressed u8 | IGNORE's time difference | its value difference f64
 ///  | labels: one string of packed names and values | links (<see cref="SeriesLinks"/>)
 /// </code>
+/// The sizes have the chunk bytes in their low 32 bits, and <see cref="ClosedSamples"/> in their high 32 bits, which
+/// earlier releases ignore.
 /// </summary>
 internal readonly ref struct SeriesHead
 {
     public SeriesHead(ReadOnlySpan<byte> element)
     {
         var from = new ByteReader(element);
+        long retentionMs = (long)Varint.Read(ref from);
+        ulong sizes = Varint.Read(ref from);
+        ClosedSamples = (uint)(sizes >> 32);
         Settings = new SeriesSettings(
-            (long)Varint.Read(ref from), (int)Varint.Read(ref from), (DuplicatePolicy)from.ReadByte(), from.ReadByte() != 0,
+            retentionMs, (int)sizes, (DuplicatePolicy)from.ReadByte(), from.ReadByte() != 0,
             (long)Varint.Read(ref from), BitConverter.UInt64BitsToDouble(from.ReadUInt64()));
         Labels = Varint.ReadBytes(ref from);
         Links = from.TakeRest();
@@ -55,6 +60,12 @@ internal readonly ref struct SeriesHead
     }
 
     public SeriesSettings Settings { get; init; }
+
+    /// <summary>
+    /// The samples in all blocks but the last, or 0 if they are not counted. Leaving out the last block keeps most
+    /// appends from changing the head.
+    /// </summary>
+    public uint ClosedSamples { get; init; }
 
     /// <summary>See <see cref="Torc.Commands.TimeSeries.Samples.Labels"/>.</summary>
     public ReadOnlySpan<byte> Labels { get; init; }
@@ -67,7 +78,7 @@ internal readonly ref struct SeriesHead
     {
         using var to = new ByteWriter();
         Varint.Write(to, (ulong)Settings.RetentionMs);
-        Varint.Write(to, (ulong)Settings.ChunkBytes);
+        Varint.Write(to, (uint)Settings.ChunkBytes | ((ulong)ClosedSamples << 32));
         to.WriteByte((byte)Settings.Policy);
         to.WriteByte(Settings.IsUncompressed ? (byte)1 : (byte)0);
         Varint.Write(to, (ulong)Settings.IgnoreMaxTimeDiffMs);

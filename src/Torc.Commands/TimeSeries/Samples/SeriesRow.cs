@@ -26,6 +26,12 @@ internal readonly ref struct SeriesRow
     /// </summary>
     private const int DroppedBlocksMax = 1_024;
 
+    /// <summary>The head of a series with at least this many blocks has the number of its samples.</summary>
+    private const int CountedBlocksMin = 16;
+
+    /// <summary>A write to a paged series without that number counts the samples only up to this many blocks.</summary>
+    private const int RecountedBlocksMax = 8_192;
+
     /// <summary>The approximate memory that the removal of a block takes, without the copy of the block.</summary>
     private const int RemovedBlockBytes = 128;
 
@@ -72,8 +78,10 @@ internal readonly ref struct SeriesRow
             return false;
         var elements = new ElementReader(RowKind.Series, packed.Span, 0);
         List<Sample> samples = [];
+        long closedSamples = 0;
         for (long last = -1; elements.MoveNext() && elements.Remaining > 0; last = samples[^1].Time)
         {
+            closedSamples += samples.Count;
             samples.Clear();
             if (!new SampleBlock(elements.Name).TryRead(samples) || samples[0].Time <= last)
                 return false;
@@ -84,6 +92,7 @@ internal readonly ref struct SeriesRow
         while (labels.MoveNext())
             hasValues &= !labels.Value.IsEmpty;
         return head.IsWellFormed && hasValues && labels.IsAtEnd && head.Labels.Length <= Labels.BytesMax
+            && (head.ClosedSamples == 0 || head.ClosedSamples == closedSamples)
             && Enum.IsDefined(head.Settings.Policy) && head.Settings.ChunkBytes >= 0
             && (head.Links.IsEmpty || SeriesLinks.Decode(head.Links) is not null);
     }
@@ -128,7 +137,10 @@ internal readonly ref struct SeriesRow
     {
         resumeFrom = null;
         int first = RankOf(time);
-        long count = SamplesOf(first).Count - Sample.LowerBound(SamplesOf(first), time);
+        int earlier = Sample.LowerBound(SamplesOf(first), time);
+        if (Head.ClosedSamples > 0 && first <= Math.Min(DroppedBlocksMax, BlockCount / 2))
+            return Head.ClosedSamples + new SampleBlock(_lastBlock).Count - CountBefore(first) - earlier;
+        long count = SamplesOf(first).Count - earlier;
         ElementReader blocks = _elements;
         blocks.Skip(first + 1);
         for (long bytes = 0; blocks.Remaining > 1 && blocks.MoveNext(); bytes += blocks.Name.Length)
@@ -188,6 +200,26 @@ internal readonly ref struct SeriesRow
             _decoded.MarkEmpty(rank);
     }
 
+    /// <summary>The value of <see cref="SeriesHead.ClosedSamples"/> after <see cref="Store"/>.</summary>
+    public uint CountClosedSamples()
+    {
+        if (BlockCount < CountedBlocksMin
+            || (Head.ClosedSamples == 0 && _elements.IsPaged && BlockCount > RecountedBlocksMax))
+            return 0;
+        long count = (Head.ClosedSamples > 0 ? Head.ClosedSamples : CountBefore(BlockCount - 1))
+            + new SampleBlock(_lastBlock).Count;
+        for (int index = 0; index < _decoded.Changed.Count; index++)
+            count += _decoded.Changed.GetValueAtIndex(index).Count - BlockAt(_decoded.Changed.GetKeyAtIndex(index)).Count;
+        for (int rank = BlockCount - 1, last = 0; rank >= 0 && last == 0; rank--)
+        {
+            last = _decoded.Changed.TryGetValue(rank, out List<Sample>? samples)
+                ? ((samples.Count - 1) % BlockSizeFor(rank, samples.Count)) + 1
+                : BlockAt(rank).Count;
+            count -= last;
+        }
+        return count <= uint.MaxValue ? (uint)count : 0;
+    }
+
     /// <summary>Writes the modified blocks back to the stored series.</summary>
     /// <param name="elements">The elements from which this row was opened, as an editable table.</param>
     /// <param name="head">The new encoded head, or empty to keep the current one.</param>
@@ -204,7 +236,7 @@ internal readonly ref struct SeriesRow
             ReadOnlySpan<Sample> samples = CollectionsMarshal.AsSpan(_decoded.Changed.GetValueAtIndex(next));
             if (samples.IsEmpty && BlockCount > 0)
                 elements.Remove(elements.SlotOfRank(rank));
-            int size = rank < RankCount - 1 && samples.Length <= SampleBlock.SamplesMax ? SampleBlock.SamplesMax : SampleBlock.SamplesTarget;
+            int size = BlockSizeFor(rank, samples.Length);
             for (int block = 0; block * size < samples.Length; block++)
             {
                 _decoded.EncodeBuffer.Clear();
@@ -251,6 +283,19 @@ internal readonly ref struct SeriesRow
             (low, high) = BlockAt(middle).FirstTime <= time ? (middle, high) : (low, middle - 1);
         }
         return low;
+    }
+
+    /// <summary>The size of the blocks into which the changed samples of a rank are split.</summary>
+    private int BlockSizeFor(int rank, int samples) =>
+        rank < RankCount - 1 && samples <= SampleBlock.SamplesMax ? SampleBlock.SamplesMax : SampleBlock.SamplesTarget;
+
+    /// <summary>Counts the stored samples in the blocks before a rank.</summary>
+    private long CountBefore(int rank)
+    {
+        long count = 0;
+        for (ElementReader blocks = _elements; rank > 0 && blocks.MoveNext(); rank--)
+            count += new SampleBlock(blocks.Name).Count;
+        return count;
     }
 
     private List<Sample> MutableSamplesOf(int rank) => _decoded.Changed.TryGetValue(rank, out List<Sample>? changed) ? changed : _decoded.BeginEdit(rank, SamplesOf(rank));

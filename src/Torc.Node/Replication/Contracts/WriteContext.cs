@@ -85,6 +85,8 @@ public ref struct WriteContext
 
     internal readonly bool MayWriteFragments => _shard.View.Map?.Level >= ClusterLevel.JsonFragments;
 
+    internal readonly bool MayCountSamples => _shard.View.Map?.Level >= ClusterLevel.SampleCounts;
+
     /// <summary>Whether the store accepts only writes that do not make a value longer.</summary>
     internal readonly bool IsStoreFull => _shard.Store.IsDiskFull || _shard.Store.IsMemoryFull;
 

@@ -32,6 +32,7 @@ public sealed class SeriesModelTests(ITestOutputHelper output)
         {
             LoopNode node = _cluster[random.Below(3)];
             Change(node, random);
+            node.SeriesInfo("s", "totalSamples").ShouldBe(_model.Samples.Count, $"seed {seed}, step {step}");
             if (step % 5 == 0)
                 CompareQuery(node, random, $"seed {seed}, step {step}");
             foreach ((string name, long bucket, long align) in step % 25 == 24 ? rules : [])

@@ -34,6 +34,12 @@ public sealed class TransactionMemory
     /// <summary>How much the process can grow now. The host sets it.</summary>
     public long RoomBytes { get; set; } = long.MaxValue;
 
+    /// <summary>
+    /// How far single commands may exceed <see cref="RoomBytes"/>. The host sets it when it cannot make more room, so
+    /// that they do not wait in vain.
+    /// </summary>
+    public long OverdraftBytes { get; set; }
+
     public long ReservedBytes => Interlocked.Read(ref _reservedBytes);
 
     /// <summary>The limit on the total size of one transaction's values.</summary>
@@ -58,7 +64,7 @@ public sealed class TransactionMemory
     {
         if (!IsLimited)
             return true;
-        if (bytes <= RoomBytes)
+        if (bytes - OverdraftBytes <= RoomBytes)
         {
             RoomBytes -= bytes;
             if (nowMicros < _keptUntilMicros && bytes > _commandBytes / 4)
