@@ -12,12 +12,12 @@ internal readonly record struct ElementOrder(bool UsesScores, bool IsDescending 
     /// <summary>The order of a sorted set.</summary>
     public static ElementOrder ByScore => new(UsesScores: true);
 
-    public ulong KeyOf(scoped in ElementReader element)
+    public ulong KeyOf(RowKind kind, ReadOnlySpan<byte> element, ReadOnlySpan<byte> name)
     {
         if (!UsesScores)
-            return NameOrder.SortKeyOf(element.Name);
+            return NameOrder.SortKeyOf(name);
         // Adding 0.0 turns -0 into 0. The bits are flipped so that scores sort as unsigned integers.
-        ulong bits = BitConverter.DoubleToUInt64Bits(element.Score + 0.0);
+        ulong bits = BitConverter.DoubleToUInt64Bits(PackedElements.Read(kind, element).Score + 0.0);
         return (long)bits < 0 ? ~bits : bits | (1UL << 63);
     }
 
@@ -38,10 +38,11 @@ internal readonly record struct LocatedElement(ulong Key, int Start, int End, in
     {
         located = default;
         ReadOnlySpan<byte> rest = bytes.Written[start..];
-        if (!PackedElements.TryTake(kind, ref rest, out ElementReader element))
+        int length = PackedElements.LocateFirst(kind, rest, out int nameStart, out int nameLength);
+        if (length == 0)
             return false;
-        bytes.Written.Overlaps(element.Name, out int nameStart);
-        located = new(order.KeyOf(element), start, bytes.Length - rest.Length, nameStart, element.Name.Length);
+        ulong key = order.KeyOf(kind, rest[..length], rest.Slice(nameStart, nameLength));
+        located = new(key, start, start + length, start + nameStart, nameLength);
         return true;
     }
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.InteropServices;
 using Torc.Core.Rows.Trees;
 
 namespace Torc.Core.Rows.Large;
@@ -108,23 +107,7 @@ public static class NameOrder
     /// <summary>Sorts the packed elements of several buffers into this order, and returns them one by one.</summary>
     internal static IEnumerable<ReadOnlyMemory<byte>> Sort(RowKind kind, List<ReadOnlyMemory<byte>> pieces)
     {
-        List<(ulong Key, int Piece, int Start)> entries = [];
-        int deadlines = 0; // they are at the end, and already in order
-        for (int piece = 0; piece < pieces.Count; piece++)
-        {
-            for (PackedElement element = default; element.MoveNext(kind, pieces[piece].Span);)
-            {
-                entries.Add((SortKeyOf(element.Name(pieces[piece].Span)), piece, element.Start));
-                deadlines += element.IsDeadline(pieces[piece].Span) ? 1 : 0;
-            }
-        }
-        CollectionsMarshal.AsSpan(entries)[..^deadlines].Sort((left, right) => left.Key != right.Key
-            ? left.Key.CompareTo(right.Key)
-            : NameAt(left.Piece, left.Start).SequenceCompareTo(NameAt(right.Piece, right.Start)));
-        return entries.Select(entry => pieces[entry.Piece][entry.Start..ElementAt(entry.Piece, entry.Start).End]);
-
-        PackedElement ElementAt(int piece, int start) => PackedElement.At(kind, pieces[piece].Span, start, 0);
-
-        ReadOnlySpan<byte> NameAt(int piece, int start) => ElementAt(piece, start).Name(pieces[piece].Span);
+        var sorted = new NameSort(kind, pieces);
+        return Enumerable.Range(0, sorted.Count).Select(index => sorted[index]);
     }
 }

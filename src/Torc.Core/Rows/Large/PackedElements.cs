@@ -10,6 +10,16 @@ public static class PackedElements
         return first.MoveNext(kind, packed) ? first.End : 0;
     }
 
+    /// <summary>Like <see cref="FirstLength(RowKind, ReadOnlySpan{byte})"/>, and also locates the name.</summary>
+    public static int LocateFirst(RowKind kind, ReadOnlySpan<byte> packed, out int nameStart, out int nameLength)
+    {
+        PackedElement first = default;
+        bool isWhole = first.MoveNext(kind, packed);
+        nameStart = first.NameStart;
+        nameLength = first.NameLength;
+        return isWhole ? first.End : 0;
+    }
+
     /// <summary>Returns a reader that is at the element.</summary>
     public static ElementReader Read(RowKind kind, ReadOnlySpan<byte> element)
     {

@@ -63,23 +63,32 @@ public abstract class RangeSnapshot : IDisposable
 
     private sealed class SortedPages(RowKind kind, ContentSnapshot pages, ContentRange range) : RangeSnapshot
     {
-        private IEnumerable<ReadOnlyMemory<byte>> _sorted = [];
-        private IEnumerator<ReadOnlyMemory<byte>>? _members;
+        private const int BatchBytes = 4 << 10;
+
+        private readonly ByteWriter _batch = new(0);
+        private NameSort? _sorted;
+        private int _read;
 
         /// <summary>The sorted index takes about as much memory as the members.</summary>
         public override long RetainedBytes => 2 * range.Length;
 
-        public override Action Preparation => () => _sorted = NameOrder.Sort(kind, pages.Pieces);
+        public override Action Preparation => () => _sorted = new NameSort(kind, pages.Pieces);
 
         public override bool TryRead(out ReadOnlySpan<byte> packed)
         {
-            bool hasMore = _members!.MoveNext();
-            packed = hasMore ? _members.Current.Span : default;
-            return hasMore;
+            _batch.Clear();
+            while (_batch.Length < BatchBytes && _read < _sorted!.Count)
+                _batch.Write(_sorted[_read++].Span);
+            packed = _batch.Written;
+            return !packed.IsEmpty;
         }
 
-        public override void Rewind() => _members = _sorted.GetEnumerator();
+        public override void Rewind() => _read = 0;
 
-        public override void Dispose() => pages.Dispose();
+        public override void Dispose()
+        {
+            pages.Dispose();
+            _batch.Dispose();
+        }
     }
 }

@@ -35,6 +35,8 @@ internal sealed class ReplyCursor
         _snapshot = Nodes is null ? RangeSnapshot.OfPages(row, range) : RangeSnapshot.OfTrees(row.Paged!, range, Nodes);
         UsedMicros = shard.Now.MonotonicMicros;
         ReadMicros = UsedMicros;
+        if (_snapshot.Preparation is not null) // so that the sources of one command are sorted at the same time
+            BeginPiece(restarts: false);
     }
 
     private enum Phase
