@@ -20,8 +20,8 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
     private const int RememberedMin = 1 << 12, RememberedMax = 1 << 24;
 
     /// <summary>
-    /// A record of up to 1/256 of a segment can always be promoted. So can one of up to 1/16, if it fits into the window
-    /// below, because otherwise each GETBIT on a bitmap of a few megabytes would read all of it from disk.
+    /// A record of up to 1/256 of a segment can always be promoted. So can one of up to 1/16 if it fits into the
+    /// window below, because otherwise each GETBIT on a bitmap of a few megabytes would read all of it from disk.
     /// </summary>
     private const int RecordSizeDivisor = 256, LongRecordSizeDivisor = 16;
 

@@ -209,7 +209,10 @@ internal readonly ref struct SeriesRow
         long count = (Head.ClosedSamples > 0 ? Head.ClosedSamples : CountBefore(BlockCount - 1))
             + new SampleBlock(_lastBlock).Count;
         for (int index = 0; index < _decoded.Changed.Count; index++)
-            count += _decoded.Changed.GetValueAtIndex(index).Count - BlockAt(_decoded.Changed.GetKeyAtIndex(index)).Count;
+        {
+            count += _decoded.Changed.GetValueAtIndex(index).Count;
+            count -= BlockAt(_decoded.Changed.GetKeyAtIndex(index)).Count;
+        }
         for (int rank = BlockCount - 1, last = 0; rank >= 0 && last == 0; rank--)
         {
             last = _decoded.Changed.TryGetValue(rank, out List<Sample>? samples)

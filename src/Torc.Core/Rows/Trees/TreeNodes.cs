@@ -130,7 +130,7 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
     }
 
     /// <summary>
-    /// Returns the elements of a leaf without caching it. They are valid until the next call, or until any node is read.
+    /// Returns the elements of a leaf without caching it. They are valid until the next call or node read.
     /// </summary>
     public ReadOnlySpan<byte> Peek(scoped ref NodeRef leaf)
     {

@@ -20,7 +20,7 @@ public sealed class TransactionMemory
     /// <summary>A transaction that has not polled for this long has stopped waiting.</summary>
     private const long PollMicrosMax = 100_000;
 
-    /// <summary>After a command had to wait, the host keeps room until no such command has come for this long.</summary>
+    /// <summary>After a command had to wait, the host keeps room while such commands recur this often.</summary>
     private const long KeptMicros = 5_000_000;
 
     private long _reservedBytes, _unusedBytes; // unused: reserved but not allocated yet
