@@ -23,8 +23,8 @@ class RuleTests(unittest.TestCase):
         self.assertTrue(row([1, 10, 100], []).is_cliff())
         self.assertFalse(row([1, 10, 100], [], is_linear=True).is_cliff())
 
-    def test_an_exception_may_grow_linearly_but_no_faster(self):
-        for torc, is_cliff in (([1, 10, 100], False), ([1, 10, 400], True)):
+    def test_an_exception_may_grow_linearly_but_no_faster(self) -> None:
+        for torc, is_cliff in (([1.0, 10, 100], False), ([1.0, 10, 400], True)):
             exception = Row("hash", "RENAME", False, Latencies(torc), Latencies([1, 1, 1]), is_exception=True)
             self.assertEqual(exception.is_cliff(), is_cliff)
 

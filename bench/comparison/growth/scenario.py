@@ -120,9 +120,9 @@ def measure_placement(placement: str, sizes: list[int], options: argparse.Namesp
                 raise Trouble(f"the time is up (--minutes) before {value.name}")
             machine.wait_until_quiet(settings.wait_s)
             began = time.monotonic()
-            rows += (Row(value.name, case.line, case.is_linear, *time_case(case, sides, settings.seconds),
-                         is_exception=case.is_exception)
-                     for case in value.cases)
+            for case in value.cases:
+                torc, redis = time_case(case, sides, settings.seconds)
+                rows.append(Row(value.name, case.line, case.is_linear, torc, redis, case.is_exception))
             tell(f"{placement}: {value.name} is measured after {time.monotonic() - began:.0f} s")
     return rows
 

@@ -13,6 +13,7 @@ internal sealed class SeriesAudit(int elements) : IContentAudit
 {
     private readonly List<Sample> _samples = [];
     private int _accepted;
+    private long _closedSamples;
     private long _lastTime = -1;
 
     /// <summary>
@@ -34,18 +35,13 @@ internal sealed class SeriesAudit(int elements) : IContentAudit
 
     public bool TryEnd() => _accepted == elements;
 
-    /// <summary>Validates the head by checking it as a series without samples.</summary>
-    private static bool IsHead(ReadOnlySpan<byte> element)
-    {
-        using var series = new ByteWriter();
-        ElementWriter.WriteHeader(series, count: 1);
-        series.Write(element);
-        return SeriesRow.IsValid(series.WrittenMemory);
-    }
+    private bool IsHead(ReadOnlySpan<byte> element) =>
+        SeriesRow.IsValidHead(new SeriesHead(PackedElements.Read(RowKind.Series, element).Name), _closedSamples);
 
     private bool TryAcceptBlock(ReadOnlySpan<byte> element)
     {
         var block = new SampleBlock(PackedElements.Read(RowKind.Series, element).Name);
+        _closedSamples += _samples.Count;
         _samples.Clear();
         if (!block.TryRead(_samples) || block.FirstTime <= _lastTime)
             return false;

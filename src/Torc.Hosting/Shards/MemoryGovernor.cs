@@ -45,6 +45,12 @@ internal sealed class MemoryGovernor(
     private const int TicksBeforeCompaction = 6;
     private const int FreeHeapDivisor = 8; // compact only if more than the limit divided by this is free
 
+    /// <summary>The stores count as shrunk when they exceed their budget by at most the budget divided by this.</summary>
+    private const int ShrunkToleranceDivisor = 8;
+
+    /// <summary>The overdraft in multiples of the kept room, because a growing command asks for twice as much.</summary>
+    private const int OverdraftFactor = 2;
+
     private readonly MemoryShares _shares = new();
     private readonly HeapCompactor _compactor = new();
     private readonly long[] _usedBytes = new long[shards.Count];
@@ -59,7 +65,8 @@ internal sealed class MemoryGovernor(
     internal bool IsEnforcing { get; private set; }
 
     private bool AreStoresAtMinimum =>
-        _shares.IsLimitTooLow && _usedBytes.Sum() <= _shares.StoresBytes + (_shares.StoresBytes / FreeHeapDivisor);
+        _shares.IsLimitTooLow
+        && _usedBytes.Sum() <= _shares.StoresBytes + (_shares.StoresBytes / ShrunkToleranceDivisor);
 
     /// <summary>
     /// Measures memory and updates the limits. Call it at every tick interval, from one thread that does not wait for
@@ -76,7 +83,7 @@ internal sealed class MemoryGovernor(
         IsEnforcing = hasMaxMemory || _isMemoryShort;
         BytePool.IsLowMemoryMode = limits.ProcessBytes < FrugalBelowBytes;
         long wanted = LimitTransactions(limits, resident, now);
-        (long share, long storesBytes) = IsEnforcing ? ShareOf(limits, resident + wanted, now) : (0, long.MaxValue);
+        (long share, long storesBytes) = IsEnforcing ? ShareOf(limits, resident, wanted, now) : (0, long.MaxValue);
         for (int index = 0; index < shards.Count; index++)
         {
             // An implied limit is one that the user did not configure, and never makes a disk-backed store evict keys.
@@ -97,8 +104,8 @@ internal sealed class MemoryGovernor(
         long reusable = planned == 0 ? 0 : ReusableBytes();
         transactions.BytesMax = IsEnforcing ? limits.TransactionBytes : long.MaxValue;
         transactions.RoomBytes = limits.TransactionCeilingBytes - resident + reusable;
-        transactions.OverdraftBytes =
-            resident <= limits.TransactionCeilingBytes && AreStoresAtMinimum ? 2 * transactions.KeptBytes(now) : 0;
+        bool mayOverdraw = resident <= limits.TransactionCeilingBytes && AreStoresAtMinimum;
+        transactions.OverdraftBytes = mayOverdraw ? OverdraftFactor * transactions.KeptBytes(now) : 0;
         _ticksWithoutRoom = wanted > 0 && wanted > transactions.RoomBytes ? _ticksWithoutRoom + 1 : 0;
         if (_ticksWithoutRoom >= TicksBeforeCompaction && HasMuchFreeHeap(limits.ProcessBytes))
             _compactor.Request(now);
@@ -124,7 +131,7 @@ internal sealed class MemoryGovernor(
             > limitBytes / FreeHeapDivisor;
 
     /// <summary>Returns the memory limit for each shard's store, and for all stores together.</summary>
-    private (long Share, long StoresBytes) ShareOf(MemoryLimits limits, long resident, long now)
+    private (long Share, long StoresBytes) ShareOf(MemoryLimits limits, long resident, long wanted, long now)
     {
         long largeBytes = 0; // large values, which the stores keep on the .NET heap
         for (int index = 0; index < shards.Count; index++)
@@ -141,14 +148,14 @@ internal sealed class MemoryGovernor(
             storesBytesMax = Math.Min(storesBytesMax, dataBytes);
         bool countsDataOnly = dataBytes > 0 && !_isMemoryShort;
         long limitBytes = countsDataOnly ? dataBytes : limits.ProcessBytes;
-        if (IsNear(resident, limits.ProcessBytes) || (dataBytes > 0 && IsNear(_usedBytes.Sum(), dataBytes)))
+        if (IsNear(resident + wanted, limits.ProcessBytes) || (dataBytes > 0 && IsNear(_usedBytes.Sum(), dataBytes)))
             CollectGarbage(dataBytes > 0 ? dataBytes : limitBytes, largeBytes, now);
         if (countsDataOnly)
             return (Math.Max(1, MemoryShares.FairShare(storesBytesMax, _usedBytes)), storesBytesMax);
-        long share = _shares.Update(limitBytes, storesBytesMax, resident, _usedBytes, largeBytes);
+        long share = _shares.Update(limitBytes, storesBytesMax, resident + wanted, _usedBytes, largeBytes);
         if (_shares.IsLimitTooLow && resident > limitBytes && HasAllocatedMuch())
             _compactor.Request(now);
-        if (givenBytes > 0 && dataBytes == 0)
+        if (givenBytes > 0 && dataBytes == 0 && wanted == 0)
             WarnOfOverhead(limitBytes, now);
         return (share, _shares.StoresBytes);
     }

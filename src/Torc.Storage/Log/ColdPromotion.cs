@@ -20,8 +20,8 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
     private const int RememberedMin = 1 << 12, RememberedMax = 1 << 24;
 
     /// <summary>
-    /// A record of up to 1/256 of a segment can always be promoted. So can one of up to 1/16 if it fits into the
-    /// window below, because otherwise each GETBIT on a bitmap of a few megabytes would read all of it from disk.
+    /// The size limit of a promoted record is 1/16 of the memory limit, but between 1/256 and 1/16 of a segment. If it
+    /// were lower, each GETBIT on a bitmap of a few megabytes would read the whole bitmap from disk.
     /// </summary>
     private const int RecordSizeDivisor = 256, LongRecordSizeDivisor = 16;
 

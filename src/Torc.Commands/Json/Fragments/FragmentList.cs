@@ -68,8 +68,8 @@ internal sealed class FragmentList : IDisposable
     }
 
     /// <summary>
-    /// Like <see cref="Collect"/>, for the text of a value. A text that outweighs everything before it is usually the
-    /// whole reply, and needs no room for parsing or for further growth.
+    /// Like <see cref="Collect"/>, for the text of a value. A text that is longer than all bytes collected so far is
+    /// usually the whole reply, and needs no room for parsing or for further growth.
     /// </summary>
     public void CollectText(long bytes)
     {

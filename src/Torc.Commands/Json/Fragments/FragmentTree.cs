@@ -86,6 +86,7 @@ internal sealed class FragmentTree : IJsonReferences, IDisposable
         LargeValue value = _references[reference];
         if (value.Text is not null)
             return value.Text;
+        _list.Collect(Math.Min(StoredBytesOf(reference), ExaminedBytesMax)); // the copy that is kept
         using var text = new ByteWriter();
         if (!TryWriteText(reference, text, (int)(ExaminedBytesMax - _list.ExaminedBytes)))
             throw TooMuchExamined;

@@ -29,7 +29,7 @@ internal readonly ref struct SeriesRow
     /// <summary>The head of a series with at least this many blocks has the number of its samples.</summary>
     private const int CountedBlocksMin = 16;
 
-    /// <summary>A write to a paged series without that number counts the samples only up to this many blocks.</summary>
+    /// <summary>A paged series whose head lacks the count gets one only if it has at most this many blocks.</summary>
     private const int RecountedBlocksMax = 8_192;
 
     /// <summary>The approximate memory that the removal of a block takes, without the copy of the block.</summary>
@@ -86,7 +86,12 @@ internal readonly ref struct SeriesRow
             if (!new SampleBlock(elements.Name).TryRead(samples) || samples[0].Time <= last)
                 return false;
         }
-        var head = new SeriesHead(elements.Name);
+        return IsValidHead(new SeriesHead(elements.Name), closedSamples);
+    }
+
+    /// <summary>Returns whether an untrusted head is valid for a series with that many closed samples.</summary>
+    public static bool IsValidHead(SeriesHead head, long closedSamples)
+    {
         var labels = new Labels(head.Labels);
         bool hasValues = true;
         while (labels.MoveNext())

@@ -35,8 +35,6 @@ internal sealed class ReplyCursor
         _snapshot = Nodes is null ? RangeSnapshot.OfPages(row, range) : RangeSnapshot.OfTrees(row.Paged!, range, Nodes);
         UsedMicros = shard.Now.MonotonicMicros;
         ReadMicros = UsedMicros;
-        if (_snapshot.Preparation is not null) // so that the sources of one command are sorted at the same time
-            BeginPiece(restarts: false);
     }
 
     private enum Phase
@@ -61,6 +59,13 @@ internal sealed class ReplyCursor
     public long ReadMicros { get; private set; }
 
     private int PieceBytes => _shard.Options.ReplyPieceBytes;
+
+    /// <summary>Starts any sorting before the first request, so that a command's sources are sorted at once.</summary>
+    public void Prepare()
+    {
+        if (_snapshot.Preparation is not null)
+            BeginPiece(restarts: false);
+    }
 
     public void Run(Request request, PieceCommand command)
     {

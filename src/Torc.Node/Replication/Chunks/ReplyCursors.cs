@@ -34,8 +34,10 @@ internal sealed class ReplyCursors(ShardForChunks shard, Func<ulong> actor)
         }
         var large = (LargeRow)row.Large!;
         ulong id = StableHash.Combine(actor(), (ulong)++OpenedTotal);
-        request.Attempt.Cursor = id;
         _open.Add(id, new ReplyCursor(shard, large, range, producer));
+        if (request.Attempt.Cursor == 0) // a read of a busy key can be repeated many times
+            _open[id].Prepare();
+        request.Attempt.Cursor = id;
         byte[][] arguments = [.. Enumerable.Range(0, request.Arguments.Count)
             .Select(at => at == 0 ? request.Spec.NameBytes : request.Arguments[at].ToArray())];
         new ReplyHandle(shard.View.Self, id, row.MaxVersion, row.Kind, large.Count, request.KeyIndex, arguments)

@@ -22,6 +22,7 @@ internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
     private const int RunningBudgetDivisor = 16;
     private const int QueueBudgetDivisor = 64;
     private const int EntryOverheadBytes = 80;
+    private const int GrowthFactorMax = 2; // of a value that has been chunked since it was queued
     private const int RereadsMax = 64;
     private const int SkippedPerCallMax = 256;
 
@@ -146,7 +147,7 @@ internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
         /// </summary>
         private bool HasBeenChunked() => owner.Row is null
             && Shard.Rows.Read(owner.Key, CompletedRead, Shard.Outbox, out _, out _) == FindOutcome.Found
-            && owner.Row is { IsLoaded: false, IsPaged: false } row && row.Length <= 2 * length
+            && owner.Row is { IsLoaded: false, IsPaged: false } row && row.Length <= GrowthFactorMax * length
             && Shard.Paging.MayPage(owner.Key, row);
     }
 }

@@ -182,7 +182,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _row.ClearAndTrim(RetainedBytesMax);
         _requestIds.ClearAndTrim(RetainedBytesMax);
         _difference.ClearAndTrim(RetainedBytesMax);
-        _edit = null; // it refers to its row
+        _edit = null; // an edit keeps its large row in memory
     }
 
     protected override void Reset()

@@ -23,6 +23,9 @@ public sealed class TransactionMemory
     /// <summary>After a command had to wait, the host keeps room while such commands recur this often.</summary>
     private const long KeptMicros = 5_000_000;
 
+    /// <summary>A command counts as recurring if it needs more than the kept room divided by this number.</summary>
+    private const int SimilarDivisor = 4;
+
     private long _reservedBytes, _unusedBytes; // unused: reserved but not allocated yet
     private long _wantsRoomUntilMicros;
     private long _commandBytes, _commandWaitsUntilMicros, _keptUntilMicros;
@@ -67,7 +70,7 @@ public sealed class TransactionMemory
         if (bytes - OverdraftBytes <= RoomBytes)
         {
             RoomBytes -= bytes;
-            if (nowMicros < _keptUntilMicros && bytes > _commandBytes / 4)
+            if (nowMicros < _keptUntilMicros && bytes > _commandBytes / SimilarDivisor)
                 _keptUntilMicros = nowMicros + KeptMicros;
             return true;
         }
