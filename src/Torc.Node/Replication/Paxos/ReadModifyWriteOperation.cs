@@ -841,7 +841,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (!HasRoom(newRow, row))
             return;
         PreviousWrite previous = LastWriter.Describe(Shard, row, newRow, last, _edit, _difference);
-        ApplyResult applied = ApplyHere(newRow, row, changes && _batch.Count == 0 ? Request.WriterClientId : 0);
+        long author = changes && _batch.Count == 0 ? Request.WriterClientId : 0;
+        ApplyResult applied = ApplyHere(newRow, row, author, completesAttempt: isApplied);
         if (applied.Outcome != ApplyOutcome.Applied)
         {
             OnNotApplied(applied, newRow);
@@ -992,13 +993,14 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         return true;
     }
 
-    private ApplyResult ApplyHere(in RowView newRow, in RowView row, long author)
+    private ApplyResult ApplyHere(in RowView newRow, in RowView row, long author, bool completesAttempt = false)
     {
         Shard.Rows.WriterClientId = author;
         // The entire row is rewritten even for a new TTL, which must work when memory is full. So a write that does not
         // grow the value goes through ApplyReplicated, which may use the memory reserve. On a full disk, every write
-        // takes space, so only the commands that Redis allows when memory is full go that way.
-        bool needsMemory = Request.Spec.Has(CommandFlags.DenyOutOfMemory) || _batch.NeedsMemory;
+        // takes space, so only the commands that Redis allows when memory is full go that way. So does the
+        // completion of an attempt that is in the row already, because refusing it would leave its outcome unknown.
+        bool needsMemory = !completesAttempt && (Request.Spec.Has(CommandFlags.DenyOutOfMemory) || _batch.NeedsMemory);
         ApplyResult applied = needsMemory && (Shard.Store.IsDiskFull || IsLonger(newRow, row))
             ? Shard.Apply(RecordKey, newRow, CompletedRead)
             : Shard.Store.IsThrottling && newRow.HasValue ? ApplyResult.Stalled
