@@ -66,12 +66,18 @@ public sealed class Outbox
     /// <summary>The log offset after all records that this turn appended or read, or 0 if there were none.</summary>
     public long RequiredLogOffset { get; private set; }
 
+    /// <summary>
+    /// Like <see cref="RequiredLogOffset"/>, but only for the request or peer message that is being handled. Between
+    /// two such inputs, it covers the whole turn.
+    /// </summary>
+    internal long InputLogOffset { get; private set; }
+
     public ByteWriter ReplyBytes { get; } = new(1024);
 
     public List<SessionReply> Replies { get; } = [];
 
     /// <summary>
-    /// Replies that other nodes coordinated. They depend on no local record, so they are sent at once whatever else the
+    /// Replies that other nodes coordinated, or whose rows are durable already. They are sent at once whatever else the
     /// turn did.
     /// </summary>
     public List<SessionReply> ReadyReplies { get; } = [];
@@ -147,7 +153,21 @@ public sealed class Outbox
     public ReadOnlySpan<byte> GatedFrames(ushort node) => _gated[GuestLinks.IndexOf(node)]!.Seal();
 
     /// <summary>Makes the replies and gated frames wait until the log is durable up to this offset.</summary>
-    public void RequireDurable(long logOffset) => RequiredLogOffset = Math.Max(RequiredLogOffset, logOffset);
+    public void RequireDurable(long logOffset)
+    {
+        RequiredLogOffset = Math.Max(RequiredLogOffset, logOffset);
+        InputLogOffset = Math.Max(InputLogOffset, logOffset);
+    }
+
+    /// <summary>
+    /// Starts a new <see cref="InputLogOffset"/>. Pass the result to <see cref="RequireDurable"/> after the input.
+    /// </summary>
+    internal long BeginInput()
+    {
+        long outer = InputLogOffset;
+        InputLogOffset = 0;
+        return outer;
+    }
 
     /// <summary>Appends everything in a later outbox that waits for the log.</summary>
     internal void AddGated(Outbox later)
@@ -177,6 +197,7 @@ public sealed class Outbox
         _immediateNodes.Clear();
         _gatedNodes.Clear();
         RequiredLogOffset = 0;
+        InputLogOffset = 0;
         WakeMicros = null;
         PeerBytes = 0;
         ReplyBytes.Clear();

@@ -484,7 +484,6 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         _parts.Links.SendImmediate(outbox);
         if (outbox.WakeMicros is { } micros)
             _parts.Alarms.Set(OnStorageProgress, micros);
-        // Ready replies need no flush: other nodes coordinated them, so they do not depend on this log.
         if (outbox.ReadyReplies.Count > 0)
             _parts.Clients.Deliver(outbox, outbox.ReadyReplies);
         for (int i = 0; i < outbox.ColdReads.Count; i++)

@@ -109,7 +109,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (ChunkedGetPlan.Read(shard, context, default) is not null)
             return false;
         CountHitOrMiss(shard, request, context.IsLive);
-        shard.Replies.End(request);
+        shard.Replies.End(request, isReady: shard.MayAnswerReadAtOnce);
         return true;
     }
 
@@ -140,6 +140,9 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (!found && shard.WantedEvents != KeyEventKinds.None)
             shard.Notify(request, KeyEvents.Missed);
     }
+
+    /// <summary>A read reveals only its own row, so it does not wait for the turn's other inputs.</summary>
+    protected override long SeenLogOffset => Shard.Outbox.InputLogOffset;
 
     protected override void OnStart() => Run(null);
 
@@ -199,7 +202,9 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
             PageFaults.WriteRetryError(reply);
         if (isConfirmed)
             CountHitOrMiss(Shard, Request, isLive);
-        Shard.Replies.End(Request, unconfirmed: isConfirmed ? null : new(row.Digest, isLive));
+        RequireSeenRecords(); // also for the followers, which get the same row
+        Shard.Replies.End(
+            Request, isReady: Shard.MayAnswerReadAtOnce, unconfirmed: isConfirmed ? null : new(row.Digest, isLive));
         while (NextFollower() is { } follower)
         {
             follower.OnRow(row);

@@ -608,10 +608,14 @@ internal sealed class ReplicaRequests(ShardForRows shard)
                 row.MaxVersion);
         else
             ReadReply.Write(
-                shard.Outbox.WhenDurable(from), message.Partition, read.Operation, shard.IsInSync(message.Partition),
+                BufferForRead(from, promise), message.Partition, read.Operation, shard.IsInSync(message.Partition),
                 read.WantsData, row, shard.IsLocallyInSync(message.Partition));
         return true;
     }
+
+    /// <summary>The answer to a plain read of a durable row overtakes the acknowledgments of other keys.</summary>
+    private PeerBuffer BufferForRead(ushort to, in PromiseMessage promise) =>
+        promise.Stamp.IsNone && shard.MayAnswerReadAtOnce ? shard.Outbox.Immediate(to) : shard.Outbox.WhenDurable(to);
 
     private void AnswerAlreadyApplied(
         ushort to, in RecordKey key, in PromiseMessage promise, in RowView row, byte[] answer)

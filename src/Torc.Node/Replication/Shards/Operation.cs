@@ -118,14 +118,17 @@ internal abstract class Operation(ShardCore shard)
     /// Records the log offset that the reply depends on. Call it after reading or writing the local replica if the
     /// reply may be sent in a later turn.
     /// </summary>
-    internal void DelayReplyUntilDurable() => _logBarrier = Math.Max(_logBarrier, shard.Outbox.RequiredLogOffset);
+    internal void DelayReplyUntilDurable() => _logBarrier = Math.Max(_logBarrier, SeenLogOffset);
 
-    /// <summary>
-    /// Ends the operation, and makes this turn's replies wait for the records that it saw in earlier turns.
-    /// </summary>
+    /// <summary>The end of the records that the operation may have seen in this turn.</summary>
+    protected virtual long SeenLogOffset => shard.Outbox.RequiredLogOffset;
+
+    /// <summary>Makes this turn's replies wait for the records that the operation saw in earlier turns.</summary>
+    protected void RequireSeenRecords() => shard.Outbox.RequireDurable(_logBarrier);
+
     protected void Unregister()
     {
-        shard.Outbox.RequireDurable(_logBarrier);
+        RequireSeenRecords();
         _logBarrier = 0;
         if (IsRegistered)
             shard.Operations.Remove(this);

@@ -567,10 +567,12 @@ public sealed class Shard
     {
         if (_behindHolds.IsActive && _behindHolds.TryTake(request))
             return;
+        long outerOffset = Outbox.BeginInput();
         if (Sampler.IsDue())
             ExecuteSampled(request);
         else
             CoalesceOrRoute(request);
+        Outbox.RequireDurable(outerOffset);
     }
 
     private void ExecuteSampled(Request request)
@@ -617,10 +619,12 @@ public sealed class Shard
         if (View.IsFenced(from)) // a former member
             return;
         bool isContact = _peerInputs.MayFormQuorum(message) || !PeerContacts.HasHeardFrom(from);
+        long outerOffset = Outbox.BeginInput();
         if (Sampler.IsDue())
             HandleSampled(from, message);
         else
             _peerInputs.Handle(from, message);
+        Outbox.RequireDurable(outerOffset);
         if (isContact)
             PeerContacts.OnMessageFrom(from, message);
         WakeBlockedClients();
@@ -754,6 +758,12 @@ public sealed class Shard
 
     /// <summary>Whether the log is as durable up to this offset as the durability setting promises.</summary>
     internal bool IsLogDurableUpTo(long offset) => SafeOffset >= offset;
+
+    /// <summary>
+    /// Whether the answer to a read may overtake the output that waits for a sync, because every record that the
+    /// current input has seen is durable. If replies wait only for a write, it is cheaper to send them together.
+    /// </summary>
+    internal bool MayAnswerReadAtOnce => WaitsForSync && IsLogDurableUpTo(Outbox.InputLogOffset);
 
     /// <summary>
     /// Whether the log survives a power loss up to this offset. Only <c>everysec</c> has to wait: with <c>always</c>

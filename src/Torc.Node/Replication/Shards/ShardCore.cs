@@ -59,6 +59,7 @@ internal class ShardCore(Shard shard)
         IsInSync(partition) ? Shard.ReplicaRequests.GcFence.WatermarkOfAllNodes((ushort)partition) : 0;
 
     // Effects, and work that waits.
+    public bool MayAnswerReadAtOnce => Shard.MayAnswerReadAtOnce; // the rows that the input has read are durable
     public Outbox Outbox => Shard.Outbox; // the messages, replies and I/O for the server to carry out
     public OperationTable Operations => Shard.Operations; // the operations that wait for peers or storage
     public Paxos.LongReplies LongReplies => Shard.LongReplies; // the replies that rows only refer to
