@@ -57,6 +57,7 @@ internal sealed class NodeHost : IDisposable
     private readonly NativeHeapTrimmer _nativeHeapTrimmer = new();
     private ShardHost[] _shards = [];
     private WrittenMarkFile? _writtenMarks;
+    private SharedCommitter? _sharedCommitter;
     private PeerListener? _peerListener;
     private PeerDialers? _dialers;
     private HostTimer? _timer, _memoryTimer;
@@ -173,6 +174,7 @@ internal sealed class NodeHost : IDisposable
     {
         if (_storage.Directory is { } directory)
         {
+            directory.ReplayJournal();
             long bytes = MemoryLimits.Recovery(shards: 1, _storage.Identity.SegmentBytes).BytesEach;
             StorageOptions options = StorageOptions(0) with { RecoveryBytesMax = bytes };
             ShardCountChange.Run(directory, _settings, options, _parts.Node.PartitionCount, isCanceled, _log);
@@ -197,8 +199,7 @@ internal sealed class NodeHost : IDisposable
             hosts[shard].Committer.WrittenMarks = _writtenMarks;
         }
         _shards = hosts;
-        foreach (IEnumerable<ShardHost> loopShards in hosts.GroupBy(host => _transport.LoopFor(host.Index)))
-            ShardCommitter.ShareSyncThread([.. loopShards.Select(static host => host.Committer)]);
+        _sharedCommitter = TryShareSyncs();
         _parts.Node.ShardLocks = new ShardLocks(hosts);
         _parts.Node.MemoryBrake = _brake.ShouldWait;
         _governor = new MemoryGovernor(
@@ -210,6 +211,14 @@ internal sealed class NodeHost : IDisposable
         foreach (ShardHost host in hosts)
             host.FlushStartupRecords();
     }
+
+    private SharedCommitter? TryShareSyncs() =>
+        _shards.Length > 1 && _settings.Get(SettingTable.Durability) == DurabilityChoice.Always
+        && _storage.TryCreateJournal() is { } journal
+            ? new SharedCommitter(
+                [.. _shards.Select(static host => host.Committer)], journal,
+                () => _storage.HasSavedLevel(ClusterLevel.SharedSyncs), _fatalErrors)
+            : null;
 
     /// <summary>Adds the previous run's marks to the reports, and starts this run's if it needs them.</summary>
     private void ReplaceWrittenMarks(RecoveryReport[] reports)
@@ -227,6 +236,7 @@ internal sealed class NodeHost : IDisposable
     {
         foreach (ShardHost shard in _shards)
             shard.Start();
+        _sharedCommitter?.Start();
         _control.Start(_shards);
         _peerListener = new PeerListener(
             _parts.Node, _parts.Links, _control, _broker, _shards, new LinkSecrets(() => _live.Current.ClusterSecrets),
@@ -359,6 +369,7 @@ internal sealed class NodeHost : IDisposable
         await Task.Yield();
         _timer?.Dispose();
         _timer = null;
+        _sharedCommitter?.Dispose();
         foreach (ShardHost shard in _shards)
             shard.StopCleanly();
         _writtenMarks?.Delete();
@@ -388,6 +399,7 @@ internal sealed class NodeHost : IDisposable
         _memoryTimer?.Dispose();
         _coldReaders.Dispose();
         _parts.Alarms.Dispose(); // the timers that wake shards between ticks
+        _sharedCommitter?.Dispose();
         foreach (ShardHost shard in _shards)
             shard.Dispose();
         _writtenMarks?.Dispose();

@@ -7,6 +7,7 @@ using Torc.Platform.Disks;
 using Torc.Platform.Encryption;
 using Torc.Platform.Settings;
 using Torc.Storage.Disk;
+using Torc.Storage.Log;
 
 namespace Torc.Hosting;
 
@@ -110,6 +111,12 @@ internal sealed class NodeStorage : IDisposable
 
     /// <summary>Reserves disk space for maps and votes, as far as space is available.</summary>
     internal void ReserveDiskSpace() => _directory?.ReserveDiskSpace();
+
+    /// <summary>Whether the saved map has at least this level, so that older versions refuse the directory.</summary>
+    internal bool HasSavedLevel(byte level) => Identity.Map.Span is [var saved, ..] && saved >= level;
+
+    /// <summary>Creates the journal for shared syncs. Returns null without a directory, or on a full disk.</summary>
+    internal SyncJournal? TryCreateJournal() => _directory?.TryCreateJournal((uint)_random.Next());
 
     /// <summary>
     /// Returns the disk for one shard's log. An in-memory shard gets a placeholder, which it never uses.

@@ -50,6 +50,23 @@ public sealed class FlushGroup
     /// </summary>
     internal bool FoundDiskFull { get; private set; }
 
+    /// <summary>Whether the group only appends to the active segment, and no earlier segment needs a sync.</summary>
+    internal bool CanShareSync { get; set; }
+
+    /// <summary>Whether the group is durable through the <see cref="Log.SyncJournal"/> alone.</summary>
+    internal bool IsJournaled { get; private set; }
+
+    /// <summary>Whether a sync of the journal is counted for another group.</summary>
+    internal bool HasBorrowedSync { get; private set; }
+
+    internal void OnJournaled(bool isFirst)
+    {
+        IsJournaled = true;
+        HasBorrowedSync = !isFirst;
+        _offsetFile?.Write(EndOffset);
+        _isDone = true;
+    }
+
     /// <summary>Writes and syncs. Throws <see cref="DiskFailedException"/> when a write or sync failed: the node stops.</summary>
     public void Run(IDisk disk)
     {
@@ -89,7 +106,7 @@ public sealed class FlushGroup
         StartedAt = now;
         Bytes = 0;
         _stopMarkBytes = stopMarkBytes;
-        _isDone = FoundDiskFull = false;
+        _isDone = FoundDiskFull = CanShareSync = IsJournaled = HasBorrowedSync = false;
     }
 
     internal void AddRange(Segment segment, int from, int to)

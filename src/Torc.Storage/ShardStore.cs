@@ -633,6 +633,9 @@ public sealed unsafe class ShardStore : IDisposable
     /// <summary>Whether a group that syncs has not ended yet.</summary>
     public bool IsSyncing => _log.IsSyncing;
 
+    /// <summary>Whether a file has writes that are not synced, even if the journal has made them durable.</summary>
+    public bool HasUnsyncedFiles => _log.HasUnsyncedFiles;
+
     /// <summary>After <see cref="FlushGroup.Run"/>: advances <see cref="WrittenOffset"/> and <see cref="DurableOffset"/>.</summary>
     public void EndFlush(FlushGroup group) => _log.EndFlush(group);
 

@@ -329,6 +329,9 @@ public static class ClusterLevel
     /// <summary>From this level on a long time series stores the number of its samples.</summary>
     public const byte SampleCounts = 10;
 
+    /// <summary>From this level on the shards of a node share their syncs, through a journal.</summary>
+    public const byte SharedSyncs = 10;
+
     /// <summary>From this level on a rename within a partition gives a value's chunks to the new key.</summary>
     public const byte Handovers = 10;
 

@@ -7,6 +7,7 @@ using Torc.Platform.Metrics;
 using Torc.Platform.Runtime;
 using Torc.Platform.Sockets;
 using Torc.Storage;
+using Torc.Storage.Log;
 
 namespace Torc.Hosting.Shards;
 
@@ -17,7 +18,8 @@ namespace Torc.Hosting.Shards;
 /// <para>
 /// With durability <c>always</c>, replies wait for the sync. One thread gathers work for at most a quarter of the sync
 /// time, syncs the log, notifies the shard's event loop, and starts the next group. The loop sends the acknowledgments
-/// and replies, with one write per connection and iteration.
+/// and replies, with one write per connection and iteration. On a node with several shards, small groups go to the
+/// <see cref="SharedCommitter"/> instead.
 /// </para>
 /// <para>
 /// Otherwise replies wait only for the write, so that killing the process loses no acknowledged data. The thread that
@@ -48,16 +50,10 @@ internal sealed class ShardCommitter
     private const int DeferredBytesMax = 256 << 10;
 
     /// <summary>
-    /// Shards share a sync thread only if syncs take less than this, so that waking a thread would be a large part of
-    /// their cost.
-    /// </summary>
-    private const long SharedSyncMicrosMax = 1_000;
-
-    /// <summary>
     /// The values of <see cref="_signaled"/>: no thread has been woken for this shard, its own thread has, or the
-    /// thread of the first committer in <see cref="_team"/> has.
+    /// thread of <see cref="Shared"/> has.
     /// </summary>
-    private const int NotSignaled = 0, OwnThread = 1, FirstThread = 2;
+    private const int NotSignaled = 0, OwnThread = 1, SharedThread = 2;
 
     /// <summary>Weight of the newest sync in the running mean of their durations: one eighth.</summary>
     private const int MeanShift = 3;
@@ -70,7 +66,6 @@ internal sealed class ShardCommitter
     private readonly Lock _releasing = new(), _syncing = new();
     private readonly WakeUp _work = WakeUp.Create();
     private readonly Thread[] _threads;
-    private ShardCommitter[] _team; // the committers that may share a sync thread, including this one
     private int _signaled;
     private long _lastSyncMicros;
     private long _flushedTo;
@@ -89,7 +84,6 @@ internal sealed class ShardCommitter
         _syncsBeforeReply = storage.Durability == Durability.Always;
         _gate = new DurabilityGate(DurabilityGate.ModeFor(storage), repliesMayOvertake: true, host.SendInOrder);
         AdvanceGate();
-        _team = [this];
         _threads = _syncsBeforeReply ? [MakeThread(RunCommits, "commit")] : [MakeThread(RunWrites, "write"), MakeThread(RunSyncs, "sync")];
     }
 
@@ -98,6 +92,9 @@ internal sealed class ShardCommitter
 
     /// <summary>Where to record how far the log is written, or null. Set it before the first flush.</summary>
     internal WrittenMarkFile? WrittenMarks { get; set; }
+
+    /// <summary>The committer that flushes small groups together with those of other shards, if any.</summary>
+    internal SharedCommitter? Shared { get; set; }
 
     internal bool IsFull => _gate.HeldBytes > HeldBytesMax;
 
@@ -213,13 +210,54 @@ internal sealed class ShardCommitter
     }
 
     /// <summary>
-    /// Lets the first of these committers sync for all of them while the disk is fast. Their shards share an event
-    /// loop, which then wakes once and sends one packet to each peer, instead of one for each shard.
+    /// Starts a group for the thread of <see cref="Shared"/>, which must pass it to <see cref="EndShared"/>. Returns
+    /// null if no flush is due, or if this shard's own thread will run it.
     /// </summary>
-    internal static void ShareSyncThread(ShardCommitter[] team)
+    internal FlushGroup? BeginShared()
     {
-        foreach (ShardCommitter member in team)
-            member._team = team;
+        if (Volatile.Read(ref _signaled) != SharedThread)
+            return null;
+        if (_host.Store.AppendedOffset - Interlocked.Read(ref _flushedTo) > SyncJournal.GroupBytesMax
+            || !_syncing.TryEnter())
+        {
+            Interlocked.Exchange(ref _signaled, OwnThread);
+            _work.Set();
+            return null;
+        }
+        Interlocked.Exchange(ref _signaled, NotSignaled);
+        FlushGroup? group = _stopping ? null : BeginGroup(needsRecords: true);
+        if (group is null)
+            _syncing.Exit();
+        return group;
+    }
+
+    /// <summary>Completes a group, and runs it first unless the journal has made it durable.</summary>
+    internal void EndShared(FlushGroup group, long sharedMicros)
+    {
+        if (group.IsDone)
+            Record(LatencyEvent.LogSync, sharedMicros);
+        EndGroup(group, group.IsDone ? sharedMicros : Run(group, LatencyEvent.LogSync));
+        _lastSyncMicros = HostClock.MonotonicMicros;
+        _syncing.Exit();
+    }
+
+    /// <summary>Syncs the log's own files, and returns whether the journal is no longer needed for them.</summary>
+    internal bool TrySyncFiles()
+    {
+        lock (_syncing)
+        {
+            if (!_stopping)
+                Flush();
+            lock (_host.Gate)
+                return !_host.Store.HasUnsyncedFiles;
+        }
+    }
+
+    /// <summary>Makes the shard's event loop send the output that a flush has made safe.</summary>
+    internal void ReleaseOnLoop()
+    {
+        if (HoldsAny)
+            _host.ReleaseHeld();
     }
 
     internal void Start()
@@ -246,7 +284,7 @@ internal sealed class ShardCommitter
                 thread.Join(IdleWaitMs);
             }
         }
-        _syncing.EnterScope().Dispose(); // another shard's thread may be syncing this log
+        _syncing.EnterScope().Dispose(); // the shared thread may be syncing this log
         while (Volatile.Read(ref _turnWrite) is not null)
             Thread.Yield();
     }
@@ -267,16 +305,19 @@ internal sealed class ShardCommitter
 
     private void Signal()
     {
-        ShardCommitter first = _team[0];
-        bool shares = _syncsBeforeReply && !first._stopping
-            && Math.Max(_meanSyncMicros, first._meanSyncMicros) < SharedSyncMicrosMax;
-        if (Interlocked.CompareExchange(ref _signaled, shares ? FirstThread : OwnThread, NotSignaled) == NotSignaled)
-            (shares ? first : this)._work.Set();
+        SharedCommitter? shared = Shared is { IsEnabled: true } ? Shared : null;
+        int thread = shared is null ? OwnThread : SharedThread;
+        if (Interlocked.CompareExchange(ref _signaled, thread, NotSignaled) != NotSignaled)
+            return;
+        if (shared is null)
+            _work.Set();
+        else
+            shared.Wake();
     }
 
     /// <summary>
-    /// The commit loop for durability <c>always</c>. Even if another shard's thread normally syncs this log, this
-    /// thread syncs it after an idle interval.
+    /// The commit loop for durability <c>always</c>. Even if the shared thread normally flushes this log, this thread
+    /// syncs it after an idle interval.
     /// </summary>
     private void RunCommits()
     {
@@ -285,21 +326,11 @@ internal sealed class ShardCommitter
             while (!_stopping)
             {
                 _work.Wait(IdleWaitMs);
-                if (_signaled == OwnThread || _team.Length == 1)
+                if (_signaled == OwnThread)
                     Gather();
                 if (_signaled == OwnThread || HostClock.MonotonicMicros - _lastSyncMicros >= IdleWaitMs * 1_000)
                     Commit();
-                ReadOnlySpan<ShardCommitter> served = _team[0] == this ? _team : [this];
-                foreach (ShardCommitter member in served)
-                {
-                    if (member._signaled == FirstThread && _team[0] == this)
-                        member.Commit();
-                }
-                foreach (ShardCommitter member in served)
-                {
-                    if (member.HoldsAny)
-                        member._host.ReleaseHeld();
-                }
+                ReleaseOnLoop();
             }
         }
         catch (Exception error)
@@ -374,20 +405,30 @@ internal sealed class ShardCommitter
     }
 
     /// <summary>Flushes one group of records. Returns true if more were appended during the flush.</summary>
-    private bool Flush()
+    private bool Flush() => BeginGroup(needsRecords: false) is { } group
+        && EndGroup(group, Run(group, _syncsBeforeReply ? LatencyEvent.LogSync : LatencyEvent.LogWrite));
+
+    /// <param name="needsRecords">Whether to start no group that would only sync records that are durable.</param>
+    private FlushGroup? BeginGroup(bool needsRecords)
     {
         FlushGroup? group;
         lock (_host.Gate)
         {
             ShardStore store = _host.Store;
-            group = store.SyncsSeparately ? store.BeginWrite() : store.BeginFlush(HostClock.Now);
+            group = needsRecords && store.DurableOffset == store.AppendedOffset ? null
+                : store.SyncsSeparately ? store.BeginWrite()
+                : store.BeginFlush(HostClock.Now);
             _backgroundWrite = group;
             AdvanceGate();
         }
-        if (group is null)
-            return false;
-        _lastGroup = Interlocked.Exchange(ref _gathered, 0);
-        long micros = Run(group, _syncsBeforeReply ? LatencyEvent.LogSync : LatencyEvent.LogWrite);
+        if (group is not null)
+            _lastGroup = Interlocked.Exchange(ref _gathered, 0);
+        return group;
+    }
+
+    /// <summary>Returns true if more records were appended during the flush.</summary>
+    private bool EndGroup(FlushGroup group, long micros)
+    {
         bool stalled, more;
         lock (_host.Gate)
         {
@@ -432,9 +473,14 @@ internal sealed class ShardCommitter
         long began = HostClock.MonotonicMicros;
         group.Run(_host.Disk);
         long micros = HostClock.MonotonicMicros - began;
+        Record(latencyEvent, micros);
+        return micros;
+    }
+
+    private void Record(LatencyEvent latencyEvent, long micros)
+    {
         Flushes.Add(micros);
         _parts.Node.Metrics.Latency.Observe(latencyEvent, micros, HostClock.Now.WallMs);
-        return micros;
     }
 
     private void EndBackgroundWrite(FlushGroup group)

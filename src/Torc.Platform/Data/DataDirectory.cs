@@ -3,6 +3,7 @@ using Torc.Core.Consensus;
 using Torc.Platform.Disks;
 using Torc.Platform.Encryption;
 using Torc.Storage.Disk;
+using Torc.Storage.Log;
 
 namespace Torc.Platform.Data;
 
@@ -22,6 +23,9 @@ public sealed record DataDirectoryOptions(string FirstNodes, ushort ShardCount, 
 /// </summary>
 public sealed class DataDirectory : IDisposable
 {
+    /// <summary>Every log syncs its own file when the journal is full, so this bounds the size of those syncs.</summary>
+    private const int JournalBytes = 2 << 20;
+
     private readonly DirectoryLock _lock;
     private readonly LocalDisk _disk;
     private readonly SpaceReserve _reserve;
@@ -108,6 +112,24 @@ public sealed class DataDirectory : IDisposable
         }
     }
 
+    /// <summary>Completes the logs from the last run's journal. Call it at every start, before they are read.</summary>
+    internal void ReplayJournal()
+    {
+        SyncJournal.Replay(_disk, OpenLog);
+        CloseShardDisks();
+
+        LocalDisk? OpenLog(int shard)
+        {
+            if (!Directory.Exists(ShardPath(shard)))
+                return null;
+            _shardDisks.Add(LocalDisk.OpenDirectory(ShardPath(shard)));
+            return _shardDisks[^1];
+        }
+    }
+
+    /// <summary>Creates the journal through which shards share their syncs. Returns null if the disk is full.</summary>
+    internal SyncJournal? TryCreateJournal(uint salt) => SyncJournal.TryCreate(_disk, JournalBytes, salt);
+
     /// <summary>
     /// Completes or undoes an interrupted change of the shard count, and rewrites the logs if the count differs. Call
     /// it at every start, before <see cref="ShardDisk"/>.
@@ -169,9 +191,7 @@ public sealed class DataDirectory : IDisposable
 
     public void Dispose()
     {
-        foreach (LocalDisk disk in _shardDisks)
-            disk.Dispose();
-        _shardDisks.Clear();
+        CloseShardDisks();
         _reserve.Dispose();
         _disk.Dispose();
         _lock.Dispose();
@@ -242,6 +262,13 @@ public sealed class DataDirectory : IDisposable
         return patterns
             .SelectMany(pattern => Directory.EnumerateFileSystemEntries(path, pattern).Order(StringComparer.Ordinal))
             .FirstOrDefault();
+    }
+
+    private void CloseShardDisks()
+    {
+        foreach (LocalDisk disk in _shardDisks)
+            disk.Dispose();
+        _shardDisks.Clear();
     }
 
     private void Replace(Identity identity)

@@ -43,6 +43,8 @@ internal sealed class EncryptedFile(IDiskFile file, KeyStream? stream, bool isWr
         return outcome;
     }
 
+    public void Encode(long offset, Span<byte> data) => stream?.Apply(offset, data, data);
+
     public DiskOutcome Read(long offset, Span<byte> into)
     {
         DiskOutcome outcome = file.Read(offset, into);

@@ -94,6 +94,11 @@ public interface IDiskFile : IDisposable
     /// </summary>
     DiskOutcome Write(long offset, ReadOnlySpan<byte> data);
 
+    /// <summary>Turns bytes into those that <see cref="Write"/> stores for them at an offset.</summary>
+    void Encode(long offset, Span<byte> data)
+    {
+    }
+
     /// <summary>Fills the entire span, or returns <see cref="DiskOutcome.ReadFailed"/>.</summary>
     DiskOutcome Read(long offset, Span<byte> into);
 

@@ -285,8 +285,12 @@ internal sealed class LogTail : IDisposable
         PrepareWrite(syncs, now);
         if (syncs)
             TakeUnsynced(_writer);
+        _writer.CanShareSync = _options.Durability == Durability.Always && !_isStopped
+            && _writer is { Ranges: [var range], ToSync.Count: 1 } && range.Segment == ActiveSegment;
         return _writer;
     }
+
+    public bool HasUnsyncedFiles => _unsynced.Count > 0 || _isSyncing;
 
     public bool IsWriting => _isWriting;
 
@@ -331,7 +335,7 @@ internal sealed class LogTail : IDisposable
         {
             range.Segment.WrittenEnd = range.To;
             UnwrittenBytes -= range.To - range.From;
-            if (!group.Syncs && !_unsynced.Contains(range.Segment))
+            if ((!group.Syncs || group.IsJournaled) && !_unsynced.Contains(range.Segment))
                 _unsynced.Add(range.Segment);
         }
         if (group == _writer)
@@ -341,7 +345,7 @@ internal sealed class LogTail : IDisposable
         }
         if (!group.Syncs)
             return;
-        SyncsTotal++;
+        SyncsTotal += group.HasBorrowedSync ? 0 : 1;
         _lastSync = group.StartedAt;
         DurableOffset = group.EndOffset;
         _isStopWritten = _isStopped && DurableOffset == AppendedOffset;

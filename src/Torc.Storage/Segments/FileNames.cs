@@ -36,6 +36,9 @@ internal static class FileNames
 
     public static string Segment(long sequence) => Name(SegmentPrefix, sequence);
 
+    /// <summary>The start of a segment's name on disk, which is the same with and without encryption.</summary>
+    public static string SegmentStem(long sequence) => Segment(sequence)[..^Suffix.Length] + ".";
+
     public static string Hint(long sequence) => Name(HintPrefix, sequence);
 
     public static string Spare(long number) => Name(SparePrefix, number);

@@ -18,6 +18,9 @@ public enum Need
     /// <summary>Permission to mount a small file system, for disk-full tests.</summary>
     Mount,
 
+    /// <summary>Permission to mount a file system from a file, for power-loss tests.</summary>
+    LoopDevice,
+
     /// <summary>Permission to create network namespaces and packet filters.</summary>
     Network,
 }
@@ -36,10 +39,13 @@ internal static class SystemRun
 
     private const string NoMount = "SKIPPED, NOT TESTED: needs the right to mount a tmpfs (root with CAP_SYS_ADMIN)";
 
+    private const string NoLoopDevice = "SKIPPED, NOT TESTED: needs mkfs.ext4, and the right to mount a loop device";
+
     private const string NoNetwork = "SKIPPED, NOT TESTED: needs network namespaces and nftables (root with CAP_NET_ADMIN): ";
 
     private static readonly Lazy<string?> NetworkObstacle = new(TestNetwork.FindObstacle);
     private static readonly Lazy<bool> CanMount = new(TryMount);
+    private static readonly Lazy<bool> HasLoopDevice = new(VolatileVolume.IsAvailable);
 
     internal static bool IsEnabled => Environment.GetEnvironmentVariable(Variable) == "1";
 
@@ -50,6 +56,8 @@ internal static class SystemRun
             return NotEnabled;
         if (need == Need.Network)
             return NetworkObstacle.Value is { } obstacle ? NoNetwork + obstacle : null;
+        if (need == Need.LoopDevice)
+            return HasLoopDevice.Value ? null : NoLoopDevice;
         return need == Need.Mount && !CanMount.Value ? NoMount : null;
     }
 
