@@ -28,6 +28,9 @@ class Commands:
     reply: str = ""  # if set, any other reply is an error; only for one command with one <n>
     follow_up: str = ""  # sent when a pipeline has been answered; it counts toward the latency, but not the rate
     pattern: str = ""  # if set, a regular expression that all replies to a pipeline and its follow-up must match
+    write: str = ""  # the command of the next two options
+    write_share: float = 0  # the share of the pipelines that `write` replaces
+    writers: int = 0  # how many of the clients send only `write`; their commands are checked, but not measured
     clients: int = CONNECTIONS
     pipeline: int = 16
 

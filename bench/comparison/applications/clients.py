@@ -18,7 +18,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Protocol
 
 from comparison import loads
@@ -62,6 +62,7 @@ class Connection:
     sent_at: float = 0
     received: bytes = b""
     owes_follow_up: bool = False
+    is_writer: bool = False
 
 
 def open_client(load: Load, ports: list[int], is_redis: bool) -> AbstractContextManager[Client]:
@@ -134,8 +135,11 @@ def exchange(load: Commands, requests: Iterator[bytes], links: list[socket.socke
     follow_up = command(*load.follow_up.encode().split()) if load.follow_up else b""
     replies = load.pipeline + bool(follow_up)
 
+    writes = random_pipelines(pipeline_template(replace(load, commands=(load.write,)), is_redis=False), load.numbers)
+
     def send(connection: Connection) -> None:
-        request = next(requests)
+        is_write = connection.is_writer or (load.write_share and random.random() < load.write_share)
+        request = next(writes if is_write else requests)
         connection.received = b""
         connection.owes_follow_up = bool(follow_up)
         connection.sent_at = time.perf_counter()
@@ -146,7 +150,7 @@ def exchange(load: Commands, requests: Iterator[bytes], links: list[socket.socke
     waiting: deque[Connection] = deque()
     schedule = waiting.append if rate else send
     paced = 0
-    active = {link.fileno(): Connection(link) for link in links}
+    active = {link.fileno(): Connection(link, is_writer=number < load.writers) for number, link in enumerate(links)}
     processor_before = time.process_time()
     began = time.perf_counter()
     with select.epoll() as poller:
@@ -172,7 +176,8 @@ def exchange(load: Commands, requests: Iterator[bytes], links: list[socket.socke
                 if not is_expected and not is_complete(connection.received, replies):
                     continue
                 now = time.perf_counter()
-                latencies.append(now - connection.sent_at)
+                if not connection.is_writer:
+                    latencies.append(now - connection.sent_at)
                 if not is_expected:
                     count_errors(load, connection.received, run)
                 if now - began < seconds:

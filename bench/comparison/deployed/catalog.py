@@ -54,11 +54,21 @@ def with_waitaof(commands: Commands) -> Commands:
     return replace(commands, follow_up=WAITAOF, pattern=commands.pattern + r"\*2\r\n:1\r\n:[12]\r\n")
 
 
+SET = f"SET key:<n> {VALUE}"
+GET = replace(unpipelined("GET key:<n>", rf"\${len(VALUE)}\r\n{VALUE}\r\n"), fills=True)
+GET_AND_SET = replace(GET, write=SET, pattern=GET.pattern + r"|\+OK\r\n")
+MULTI = Commands("", ("MULTI", SET, SET, "EXEC"), clients=CLIENTS, pipeline=4,
+                 pattern=r"\+OK\r\n(?:\+QUEUED\r\n){2}\*2\r\n(?:\+OK\r\n){2}")
+
 # The limiter on many keys comes last, because its keys expire a minute later, which would disturb the next load.
 CLUSTER_LOADS = (
-    Load("get", "`GET`", replace(unpipelined("GET key:<n>", rf"\${len(VALUE)}\r\n{VALUE}\r\n"), fills=True),
+    Load("get", "`GET`", GET, writes=False),
+    Load("reads-99", "99% `GET`, 1% `SET`", replace(GET_AND_SET, write_share=0.01), writes=False),
+    Load("reads-90", "90% `GET`, 10% `SET`", replace(GET_AND_SET, write_share=0.1), writes=False),
+    Load("get-beside-writers", "`GET` by 3 clients beside 24 writers", replace(GET_AND_SET, clients=27, writers=24),
          writes=False),
-    Load("set", "`SET`", unpipelined(f"SET key:<n> {VALUE}", r"\+OK\r\n")),
+    Load("set", "`SET`", unpipelined(SET, r"\+OK\r\n")),
+    Load("multi", "`MULTI` with two `SET`s, counted as four commands", MULTI),
     Load("incr", "`INCR`", unpipelined("INCR counter:<n>", INTEGER)),
     Load("lpush", "`LPUSH` to one key", unpipelined("LPUSH list job", INTEGER)),
     Load("limiter-one-key", "Lua limiter, one key", limiter("limit")),

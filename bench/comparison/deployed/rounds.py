@@ -89,7 +89,7 @@ def command_sides(stack: ExitStack, commands: Commands, writes: bool, deployment
         variants[REDIS_WAITAOF] = with_waitaof(commands)
     for name, sent in variants.items():
         client = stack.enter_context(clients.command_client(sent, deployment.ports, is_redis=False))
-        yield Side(deployment, Series(name), client, sent.clients)
+        yield Side(deployment, Series(name), client, sent.clients - sent.writers)
 
 
 def queue_sides(runner: clients.JobRunner, load: Load, tags: int, deployment: Deployment) -> Iterator[Side]:

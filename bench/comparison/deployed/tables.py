@@ -65,9 +65,10 @@ def details(results: Results) -> Table:
                 figure(each, "rate", 0) + ("†" if is_client_limited else ""),
                 ABSENT if each.server == REDIS else ratio(each, worst(series, REDIS)),
                 ratio(each, worst(series, REDIS_WAITAOF)) if is_torc else ABSENT,
-                figure(each, "p99_ms", 1), figure(each, "cpu_us", 0), figure(each, "proxy_cpu_us", 0)])
-    return ["Load", "Servers", "Per second", "Ratio to Redis", "Ratio to `WAITAOF`", "p99, ms", "Server CPU, µs",
-            "Proxy CPU, µs"], rows
+                figure(each, "p50_ms", 1), figure(each, "p99_ms", 1),
+                figure(each, "cpu_us", 0), figure(each, "proxy_cpu_us", 0)])
+    return ["Load", "Servers", "Per second", "Ratio to Redis", "Ratio to `WAITAOF`", "p50, ms", "p99, ms",
+            "Server CPU, µs", "Proxy CPU, µs"], rows
 
 
 def title_of(series: Series, of_load: list[Series]) -> str:
