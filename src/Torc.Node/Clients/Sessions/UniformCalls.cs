@@ -19,7 +19,14 @@ internal sealed class UniformCalls
     /// </summary>
     private const int BulkCallsMin = 8;
 
+    /// <summary>
+    /// The same for updates of one key. They cannot overlap anyway, and in the ordered pipeline they share one round
+    /// trip.
+    /// </summary>
+    private const int OneKeyBulkCallsMin = 128;
+
     private CommandSpec? _spec;
+    private ulong? _onlyKeyHash; // of the key that all calls update, if there is one
     private long _lastCommandNumber;
     private int _count;
     private bool _mayBeBulk;
@@ -33,7 +40,7 @@ internal sealed class UniformCalls
     /// </summary>
     public bool HaveStarted { get; set; }
 
-    public bool AreBulk => _count == BulkCallsMin && _mayBeBulk;
+    public bool AreBulk => _mayBeBulk && _count >= (_onlyKeyHash is null ? BulkCallsMin : OneKeyBulkCallsMin);
 
     public bool AreContinuedBy(Request request) =>
         request.CommandSequence == _lastCommandNumber + 1 && ReferenceEquals(request.Spec, _spec);
@@ -46,8 +53,10 @@ internal sealed class UniformCalls
             Reset();
             _spec = request.Spec;
         }
+        bool isSameKey = _count == 0 || _onlyKeyHash == request.KeyHash;
+        _onlyKeyHash = isSameKey && request.Kind == CommandKind.ReadModifyWrite ? request.KeyHash : null;
         _lastCommandNumber = request.CommandSequence;
-        _count = Math.Min(_count + 1, BulkCallsMin);
+        _count = Math.Min(_count + 1, OneKeyBulkCallsMin);
         _mayBeBulk = request.Order != PipelineOrder.Strict;
     }
 

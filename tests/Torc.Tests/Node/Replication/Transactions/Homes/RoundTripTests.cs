@@ -24,6 +24,7 @@ public sealed class RoundTripTests
         ["BRPOP {q}list 0"],
         ["INCR {q}n", "EXPIRE {q}n 100", "GET {q}n"],
         ["HSET {q}job f v", "LPUSH {q}list job"],
+        [.. Enumerable.Repeat("RPUSH {q}batch job", 10)],
     ];
 
     [Theory]
