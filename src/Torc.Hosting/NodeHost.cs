@@ -373,6 +373,8 @@ internal sealed class NodeHost : IDisposable
         foreach (ShardHost shard in _shards)
             shard.StopCleanly();
         _writtenMarks?.Delete();
+        if (_sharedCommitter is not null && !_shards.Any(static shard => shard.Store.HasUnsyncedFiles))
+            _storage.Directory!.DeleteJournal();
     }
 
     /// <summary>Whether a shard refused writes for lack of memory at the last check, a second or two ago.</summary>

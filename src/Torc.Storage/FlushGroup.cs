@@ -59,11 +59,11 @@ public sealed class FlushGroup
     /// <summary>Whether a sync of the journal is counted for another group.</summary>
     internal bool HasBorrowedSync { get; private set; }
 
+    /// <summary>The durable offset is not recorded, because the journal itself restores a lost end of the log.</summary>
     internal void OnJournaled(bool isFirst)
     {
         IsJournaled = true;
         HasBorrowedSync = !isFirst;
-        _offsetFile?.Write(EndOffset);
         _isDone = true;
     }
 

@@ -74,7 +74,7 @@ internal sealed class ShardCommitter
     private long _meanSyncMicros;
     private int _gathered; // The number of turns held since the last background flush began.
     private int _lastGroup; // The number of turns in that flush.
-    private volatile bool _stopping;
+    private volatile bool _stopping, _needsJournal;
 
     internal ShardCommitter(ShardHost host, StorageOptions storage, HostParts parts)
     {
@@ -95,6 +95,9 @@ internal sealed class ShardCommitter
 
     /// <summary>The committer that flushes small groups together with those of other shards, if any.</summary>
     internal SharedCommitter? Shared { get; set; }
+
+    /// <summary>Whether some records are durable only through the journal of <see cref="Shared"/>.</summary>
+    internal bool NeedsJournal => _needsJournal;
 
     internal bool IsFull => _gate.HeldBytes > HeldBytesMax;
 
@@ -217,11 +220,11 @@ internal sealed class ShardCommitter
     {
         if (Volatile.Read(ref _signaled) != SharedThread)
             return null;
-        if (_host.Store.AppendedOffset - Interlocked.Read(ref _flushedTo) > SyncJournal.GroupBytesMax
+        if (!Shared!.IsEnabled
+            || _host.Store.AppendedOffset - Interlocked.Read(ref _flushedTo) > SyncJournal.GroupBytesMax
             || !_syncing.TryEnter())
         {
-            Interlocked.Exchange(ref _signaled, OwnThread);
-            _work.Set();
+            SyncOwnFiles();
             return null;
         }
         Interlocked.Exchange(ref _signaled, NotSignaled);
@@ -234,6 +237,7 @@ internal sealed class ShardCommitter
     /// <summary>Completes a group, and runs it first unless the journal has made it durable.</summary>
     internal void EndShared(FlushGroup group, long sharedMicros)
     {
+        _needsJournal |= group.IsDone;
         if (group.IsDone)
             Record(LatencyEvent.LogSync, sharedMicros);
         EndGroup(group, group.IsDone ? sharedMicros : Run(group, LatencyEvent.LogSync));
@@ -241,16 +245,11 @@ internal sealed class ShardCommitter
         _syncing.Exit();
     }
 
-    /// <summary>Syncs the log's own files, and returns whether the journal is no longer needed for them.</summary>
-    internal bool TrySyncFiles()
+    /// <summary>Makes this shard's own thread run the next flush, which clears <see cref="NeedsJournal"/>.</summary>
+    internal void SyncOwnFiles()
     {
-        lock (_syncing)
-        {
-            if (!_stopping)
-                Flush();
-            lock (_host.Gate)
-                return !_host.Store.HasUnsyncedFiles;
-        }
+        Interlocked.Exchange(ref _signaled, OwnThread);
+        _work.Set();
     }
 
     /// <summary>Makes the shard's event loop send the output that a flush has made safe.</summary>
@@ -347,7 +346,12 @@ internal sealed class ShardCommitter
             if (!_stopping)
                 Flush();
             _lastSyncMicros = HostClock.MonotonicMicros;
+            if (!_needsJournal)
+                return;
+            lock (_host.Gate)
+                _needsJournal = _host.Store.HasUnsyncedFiles;
         }
+        Shared!.Wake();
     }
 
     private void RunWrites()

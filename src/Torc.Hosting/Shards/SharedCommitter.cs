@@ -8,7 +8,8 @@ namespace Torc.Hosting.Shards;
 /// <summary>
 /// Implements group commit across the shards of a node with durability <c>always</c>. In each round, one thread takes
 /// the pending records of all shards, and makes them durable with one sync of the <see cref="SyncJournal"/>. A shard
-/// with much to write is left to its own <see cref="ShardCommitter"/>, so bulk loads still sync in parallel.
+/// with much to write is left to its own <see cref="ShardCommitter"/>, so bulk loads still sync in parallel. So is
+/// every shard while the journal is full, until each has synced its own files.
 /// </summary>
 internal sealed class SharedCommitter : IDisposable
 {
@@ -64,21 +65,27 @@ internal sealed class SharedCommitter : IDisposable
         {
             while (!_stopping)
             {
-                _isEnabled = _isEnabled || _isAllowed();
+                if (_journal.IsFull && !Array.Exists(_members, static member => member.NeedsJournal))
+                    _journal.Restart();
+                _isEnabled = !_journal.IsFull && (_isEnabled || _isAllowed());
                 _work.Wait(IdleWaitMs);
                 RunRound();
                 ReleaseAll();
-                if (!_journal.IsFull)
-                    continue;
-                if (Array.TrueForAll(_members, static member => member.TrySyncFiles()))
-                    _journal.Restart();
-                ReleaseAll();
+                if (_journal.IsFull && _isEnabled)
+                    EmptyJournal();
             }
         }
         catch (Exception error)
         {
             _fatalErrors.Fail(error);
         }
+    }
+
+    private void EmptyJournal()
+    {
+        _isEnabled = false;
+        foreach (ShardCommitter member in _members.Where(static member => member.NeedsJournal))
+            member.SyncOwnFiles();
     }
 
     private void RunRound()

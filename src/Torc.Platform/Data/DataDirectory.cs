@@ -130,6 +130,9 @@ public sealed class DataDirectory : IDisposable
     /// <summary>Creates the journal through which shards share their syncs. Returns null if the disk is full.</summary>
     internal SyncJournal? TryCreateJournal(uint salt) => SyncJournal.TryCreate(_disk, JournalBytes, salt);
 
+    /// <summary>Deletes the journal, which must exist. Every log must have synced its own files.</summary>
+    internal void DeleteJournal() => SyncJournal.Delete(_disk);
+
     /// <summary>
     /// Completes or undoes an interrupted change of the shard count, and rewrites the logs if the count differs. Call
     /// it at every start, before <see cref="ShardDisk"/>.

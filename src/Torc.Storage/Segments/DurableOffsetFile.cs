@@ -17,7 +17,8 @@ namespace Torc.Storage.Segments;
 /// </code>
 /// The checksum covers all other fields. The file is overwritten after each log sync, before that sync is acknowledged,
 /// but is never synced itself. After a process crash it therefore covers every acknowledged write, and after a power
-/// failure it has an earlier offset or is invalid. Invariant: it is never ahead of the durable offset.
+/// failure it has an earlier offset or is invalid. A shared sync leaves it alone, because the journal restores those
+/// writes. Invariant: it is never ahead of the durable offset.
 /// <para>
 /// Syncing or atomically replacing the file would double the cost of a flush, and would help only if two faults
 /// coincide. A file that is missing, torn, unreadable or from another log is ignored. Logs from older versions have no

@@ -36,8 +36,10 @@ internal static class FileNames
 
     public static string Segment(long sequence) => Name(SegmentPrefix, sequence);
 
-    /// <summary>The start of a segment's name on disk, which is the same with and without encryption.</summary>
-    public static string SegmentStem(long sequence) => Segment(sequence)[..^Suffix.Length] + ".";
+    /// <summary>Whether this is the segment's name on disk, where encryption adds a key ID and a salt.</summary>
+    public static bool IsStoredSegment(string name, long sequence) =>
+        name == Segment(sequence)
+        || (name.Split('.') is [var stem, _, _, var suffix] && $"{stem}.{suffix}" == Segment(sequence));
 
     public static string Hint(long sequence) => Name(HintPrefix, sequence);
 

@@ -53,6 +53,9 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
 
     public IDiskFile? File { get; set; }
 
+    /// <summary>Identifies the file in the <see cref="Log.SyncJournal"/>, which alone uses this property.</summary>
+    public uint? JournalTag { get; set; }
+
     /// <summary>Bytes the file takes on disk.</summary>
     public long FileBytes { get; set; }
 

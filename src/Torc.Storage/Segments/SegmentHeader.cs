@@ -38,6 +38,9 @@ internal readonly record struct SegmentHeader(
 {
     public const int Bytes = 64;
 
+    /// <summary>The length of the magic number, the format and the checksum.</summary>
+    public const int PrefixBytes = 16;
+
     /// <summary>The format without edit records (partial row updates), which Torc's first version can read.</summary>
     public const uint FormatWithoutEdits = 1;
 

@@ -8,7 +8,7 @@ namespace Torc.SystemTests.Kills;
 /// <summary>Tests the journal through which the shards of a real node share their syncs.</summary>
 public sealed class SharedSyncTests
 {
-    private const int Rounds = 100, KeysPerRound = 32, FirstEntryOffset = 4096, EntryHeaderBytes = 24;
+    private const int Rounds = 100, KeysPerRound = 32, FirstEntryOffset = 4096, EntryHeaderBytes = 28;
 
     [SystemTheory]
     [InlineData(4)]
@@ -37,7 +37,26 @@ public sealed class SharedSyncTests
         EraseJournaledBytes(cluster[0].Directory).ShouldBe(0);
     }
 
+    [SystemFact]
+    public void A_clean_stop_deletes_the_journal()
+    {
+        using TorcCluster cluster = TorcCluster.Start(1, "--shards=4", "--event-loops=1");
+        string journal = Path.Combine(cluster[0].Directory, "JOURNAL");
+        Write(cluster[0]);
+        File.Exists(journal).ShouldBeTrue();
+
+        cluster[0].StopCleanly();
+
+        File.Exists(journal).ShouldBeFalse();
+    }
+
     private static void WriteAndKill(TorcNode node)
+    {
+        Write(node);
+        node.Kill();
+    }
+
+    private static void Write(TorcNode node)
     {
         using RespClient client = node.Connect();
         for (int key = 0; key < Rounds * KeysPerRound; key += KeysPerRound)
@@ -48,7 +67,6 @@ public sealed class SharedSyncTests
             for (int reply = 0; reply < KeysPerRound; reply++)
                 RespClient.TextOf(client.ReadReply()).ShouldBe("OK");
         }
-        node.Kill();
     }
 
     /// <summary>Zeroes the ranges of the segments that a power loss could drop, and returns their number.</summary>

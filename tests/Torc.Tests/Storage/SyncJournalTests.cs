@@ -10,7 +10,8 @@ namespace Torc.Tests.Storage;
 /// <summary>Simulates power losses while three logs share their syncs, and compares recovery with a model.</summary>
 public sealed class SyncJournalTests
 {
-    private const int Shards = 3, JournalBytes = 8 << 10;
+    private const int Shards = 3, JournalBytes = 8 << 10, HeaderBytes = 64;
+    private const string SegmentName = "segment-0000000000000007.torc";
 
     public enum Defect
     {
@@ -63,18 +64,61 @@ public sealed class SyncJournalTests
     [Fact]
     public void The_format_is_frozen()
     {
-        var root = new CrashableDisk();
-        var log = new CrashableDisk();
-        log.Create("segment-0000000000000007.torc", 8, out _);
-        root.Create(SyncJournal.FileName, 8192, out IDiskFile? journal);
-        journal!.Write(0, [.. "TORCJRNL"u8, .. Convert.FromHexString("01000000" + "34120000")]);
-        byte[] entry = [.. Convert.FromHexString("03000000" + "02000000" + "04000000" + "0700000000000000"), .. "abc"u8];
-        journal.Write(4096, [.. BitConverter.GetBytes(Crc32C.Compute(entry, 0x1234 ^ 4096)), .. entry]);
+        CrashableDisk root = JournalWithOneEntry(), log = LogWith(SegmentName);
 
         SyncJournal.Replay(root, shard => shard == 2 ? log : null);
 
-        log.Content("segment-0000000000000007.torc").ShouldBe("\0\0\0\0abc\0");
+        log.Content(SegmentName)[HeaderBytes..].ShouldBe("\0\0\0\0abc\0");
         root.List().ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(SegmentName, 1)]
+    [InlineData("segment-0000000000000007.bak", 0)]
+    public void Replay_changes_neither_another_log_nor_a_copy(string name, byte logId)
+    {
+        CrashableDisk log = LogWith(name, logId);
+        string before = log.Content(name);
+
+        SyncJournal.Replay(JournalWithOneEntry(), _ => log);
+
+        log.Content(name).ShouldBe(before);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(8)]
+    [InlineData(12)]
+    public void A_journal_with_a_damaged_header_is_reported_and_kept(int offset)
+    {
+        CrashableDisk root = JournalWithOneEntry();
+        using (IDiskFile journal = root.Open(SyncJournal.FileName))
+            journal.Write(offset, [0xFF]);
+
+        Should.Throw<DiskFailedException>(() => SyncJournal.Replay(root, _ => LogWith(SegmentName)))
+            .Message.ShouldStartWith("JOURNAL is damaged");
+
+        root.List().ShouldHaveSingleItem();
+    }
+
+    private static CrashableDisk LogWith(string name, byte logId = 0)
+    {
+        var log = new CrashableDisk();
+        log.Create(name, HeaderBytes + 8, out IDiskFile? segment);
+        segment!.Write(HeaderBytes - sizeof(ulong), [logId]);
+        return log;
+    }
+
+    private static CrashableDisk JournalWithOneEntry()
+    {
+        var root = new CrashableDisk();
+        root.Create(SyncJournal.FileName, 8192, out IDiskFile? journal);
+        byte[] header = [.. "TORCJRNL"u8, .. Convert.FromHexString("01000000" + "34120000")];
+        journal!.Write(0, [.. header, .. BitConverter.GetBytes(Crc32C.Compute(header))]);
+        byte[] fields = Convert.FromHexString("03000000" + "02000000" + "44000000" + "0700000000000000");
+        byte[] entry = [.. fields, .. BitConverter.GetBytes(Crc32C.Compute(new byte[48])), .. "abc"u8];
+        journal.Write(4096, [.. BitConverter.GetBytes(Crc32C.Compute(entry, 0x1234 ^ 4096)), .. entry]);
+        return root;
     }
 
     /// <summary>Drives the logs as the server's committers do, and recovers them before every disk operation.</summary>

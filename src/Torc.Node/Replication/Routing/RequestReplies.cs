@@ -70,11 +70,16 @@ internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routi
             owner.OnEnded(request, _forwarded.Written);
             return;
         }
-        int waitingBytes = request.OriginNode == shard.View.Self ? 0 : shard.Outbox.WhenDurable(request.OriginNode).Length;
+        long waitingBytes = WaitingBytesFor(request.OriginNode, isReady);
         if (waitingBytes > _bytesMax || _forwarded.Length > PeerFrame.PayloadBytesMax)
             Drop(request, _forwarded, 0);
         routing.AnswerForwarded(request, refused, _forwarded.Written, isReady, unconfirmed);
     }
+
+    /// <summary>The output of this turn for a node. A reply that is ready may join either of its buffers.</summary>
+    private long WaitingBytesFor(ushort node, bool isReady) => node == shard.View.Self
+        ? 0
+        : (long)shard.Outbox.WhenDurable(node).Length + (isReady ? shard.Outbox.Immediate(node).Length : 0);
 
     public void Send(Request request, ReadOnlySpan<byte> reply, bool refused, bool isReady = false)
     {
