@@ -160,7 +160,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             StartCall(request);
             return;
         }
-        _calls.Count(request);
+        _calls.Count(request, isReplicated: !session.View.IsStandalone);
         if (isFirstToStart && _calls is { HaveStarted: true, AreBulk: true })
         {
             StartCall(request);

@@ -20,7 +20,7 @@ internal sealed class UniformCalls
     private const int BulkCallsMin = 8;
 
     /// <summary>
-    /// The same for updates of one key. They cannot overlap anyway, and in the ordered pipeline they share one round
+    /// The same for updates of one replicated key. They cannot overlap anyway, and in the ordered pipeline they share one round
     /// trip.
     /// </summary>
     private const int OneKeyBulkCallsMin = 128;
@@ -46,15 +46,17 @@ internal sealed class UniformCalls
         request.CommandSequence == _lastCommandNumber + 1 && ReferenceEquals(request.Spec, _spec);
 
     /// <summary>Counts a call, or starts again if it does not continue the earlier ones.</summary>
-    public void Count(Request request)
+    public void Count(Request request, bool isReplicated)
     {
         if (!AreContinuedBy(request))
         {
             Reset();
             _spec = request.Spec;
         }
-        bool isSameKey = _count == 0 || _onlyKeyHash == request.KeyHash;
-        _onlyKeyHash = isSameKey && request.Kind == CommandKind.ReadModifyWrite ? request.KeyHash : null;
+        bool mayHaveOneKey = isReplicated && request.Kind == CommandKind.ReadModifyWrite
+            && (_count == 0 || (_onlyKeyHash is not null && _count < OneKeyBulkCallsMin));
+        ulong? keyHash = mayHaveOneKey ? KeyHashOf(request) : null;
+        _onlyKeyHash = _count == 0 || keyHash == _onlyKeyHash ? keyHash : null;
         _lastCommandNumber = request.CommandSequence;
         _count = Math.Min(_count + 1, OneKeyBulkCallsMin);
         _mayBeBulk = request.Order != PipelineOrder.Strict;
@@ -65,4 +67,8 @@ internal sealed class UniformCalls
         _count = 0;
         HaveStarted = false;
     }
+
+    /// <summary>The request has not been routed yet, so it does not know its key.</summary>
+    private static ulong KeyHashOf(Request request) =>
+        StableHash.Hash64(request.Arguments[request.Spec.FirstKeyIn(request.Arguments)]);
 }

@@ -50,12 +50,16 @@ internal sealed class StallDetector(NodeOptions options)
 
     /// <summary>
     /// Records the peers to which a shard has sent requests in its last turn (batch of inputs). Only the frames that
-    /// are sent at once count, because those that wait for the log to be durable are usually replies.
+    /// are sent at once count. A reply does not, because a healthy peer would then seem late until its next heartbeat.
     /// </summary>
     public void OnTurnEnded(Outbox outbox, Instant now)
     {
         for (int index = 0; index < outbox.ImmediateNodes.Count; index++)
-            OnAsked(outbox.ImmediateNodes[index], now);
+        {
+            ushort node = outbox.ImmediateNodes[index];
+            if (outbox.Immediate(node).HasRequest)
+                OnAsked(node, now);
+        }
     }
 
     public void OnAnswered(ushort node, Instant now)

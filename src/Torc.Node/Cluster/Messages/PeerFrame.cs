@@ -45,6 +45,14 @@ public static class PeerFrame
     /// <summary>Whether the number is a real partition, whose messages go to a shard.</summary>
     public static bool IsForShard(ushort partition) => partition < BrokerPartition;
 
+    /// <summary>Whether a shard that sends this kind of message can expect a prompt answer.</summary>
+    internal static bool IsRequest(PeerMessageKind kind) => kind is not (
+        PeerMessageKind.ReadReply or PeerMessageKind.ForwardReply or PeerMessageKind.WriteReply
+        or PeerMessageKind.ScanReply or PeerMessageKind.ProposalRefusal or PeerMessageKind.FetchReply
+        or PeerMessageKind.EnvelopeReply or PeerMessageKind.RecordReply or PeerMessageKind.Vote
+        or PeerMessageKind.BallotReply or PeerMessageKind.Resolve or PeerMessageKind.Resolved or PeerMessageKind.Claim
+        or PeerMessageKind.Routes or PeerMessageKind.UntaggedKeys or PeerMessageKind.PauseEnded);
+
     /// <summary>Reads a frame header. Returns false if the length is out of range.</summary>
     public static bool TryReadHeader(ReadOnlySpan<byte> header, out int length, out uint checksum)
     {
@@ -131,6 +139,9 @@ public sealed class PeerBuffer(Outbox? owner = null)
     /// <summary>Bytes of all frames so far.</summary>
     public int Length => _bytes.Length;
 
+    /// <summary>Whether the buffer has a message that the peer will answer without delay.</summary>
+    internal bool HasRequest { get; private set; }
+
     internal int Capacity => _bytes.Capacity;
 
     /// <summary>The newest message with its header, for <see cref="Add"/>. Valid until this buffer changes.</summary>
@@ -139,7 +150,7 @@ public sealed class PeerBuffer(Outbox? owner = null)
     /// <summary>Starts a message; write its body into the result, then call <see cref="End"/>.</summary>
     public ByteWriter Begin(PeerMessageKind kind, ushort partition)
     {
-        BeginMessage();
+        BeginMessage(kind);
         ulong epoch = owner?.Map is { } map && PeerFrame.IsForShard(partition) ? map.EpochOf(partition) : 0;
         Span<byte> header = _bytes.GetSpan(PeerFrame.MessageHeaderBytes)[..PeerFrame.MessageHeaderBytes];
         header[0] = (byte)kind;
@@ -160,7 +171,7 @@ public sealed class PeerBuffer(Outbox? owner = null)
     /// <summary>Appends a message that was already encoded for another peer.</summary>
     public void Add(ReadOnlySpan<byte> message)
     {
-        BeginMessage();
+        BeginMessage((PeerMessageKind)message[0]);
         _bytes.Write(message);
         EndMessage();
     }
@@ -187,14 +198,15 @@ public sealed class PeerBuffer(Outbox? owner = null)
     {
         Check.That(!_isInMessage);
         _bytes.ClearAndTrim(_shrinks ? ShrunkBytesMax : RetainedBytesMax);
-        _shrinks = false;
+        _shrinks = HasRequest = false;
         _frameStart = -1;
     }
 
-    private void BeginMessage()
+    private void BeginMessage(PeerMessageKind kind)
     {
         Check.That(!_isInMessage);
         _isInMessage = true;
+        HasRequest |= PeerFrame.IsRequest(kind);
         if (_frameStart < 0)
         {
             _frameStart = _bytes.Length;

@@ -47,7 +47,8 @@ internal sealed class CommitLinks(ShardForCommits shard)
         if (IsLocal(node, partition))
             return Begin(null, kind, partition);
         // Start the timer that detects an unresponsive peer, because gated requests do not start it automatically.
-        shard.Stalls.OnAsked(node, shard.Now);
+        if (PeerFrame.IsRequest(kind))
+            shard.Stalls.OnAsked(node, shard.Now);
         return Begin(shard.WaitsForSync ? shard.Outbox.Immediate(node) : Gated(node), kind, partition);
     }
 

@@ -1,3 +1,4 @@
+using Torc.Base;
 using Torc.Node.Cluster.Messages;
 using static Torc.Tests.Node.Replication.Transactions.Homes.HomeCluster;
 
@@ -49,6 +50,25 @@ public sealed class RoundTripTests
         }
 
         cluster.Count(PeerMessageKind.Ballot).ShouldBe(0, "a third sync would have delayed the reply");
+    }
+
+    [Theory]
+    [InlineData("GET {q}n")]
+    [InlineData("INCR {q}n")]
+    [InlineData("MSET {q}a 1 {q}b 2")]
+    public void No_peer_seems_late_after_a_command_has_finished(string command)
+    {
+        var cluster = new HomeCluster(nodes: 5, shards: 4, storage: Durable);
+        cluster.AllowEarlyCommits();
+        foreach (LoopNode node in cluster.Nodes)
+        {
+            node.SendPipelined(command);
+            cluster.Run(node).ShouldNotStartWith("-");
+        }
+
+        Instant later = cluster.Loop.Now with { MonotonicMicros = cluster.Loop.Now.MonotonicMicros + 100_000 };
+        foreach (LoopNode node in cluster.Nodes)
+            cluster.Nodes.ShouldNotContain(peer => node.Node.Control.Stalls.IsLate((ushort)peer.Index, later));
     }
 
     [Fact]
