@@ -332,6 +332,9 @@ public static class ClusterLevel
     /// <summary>From this level on the shards of a node share their syncs, through a journal.</summary>
     public const byte SharedSyncs = 10;
 
+    /// <summary>An autocomplete dictionary can be stored as a tree of pages.</summary>
+    public const byte PagedSuggestions = 10;
+
     /// <summary>From this level on a rename within a partition gives a value's chunks to the new key.</summary>
     public const byte Handovers = 10;
 

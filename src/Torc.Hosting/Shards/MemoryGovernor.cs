@@ -53,6 +53,7 @@ internal sealed class MemoryGovernor(
 
     private readonly MemoryShares _shares = new();
     private readonly HeapCompactor _compactor = new();
+    private readonly RoomShortfall _shortfall = new();
     private readonly long[] _usedBytes = new long[shards.Count];
     private long _leastHeapBytes = long.MaxValue; // the smallest heap since the last collection request
     private long _nextCollectionMicros, _nextWarningMicros;
@@ -105,7 +106,10 @@ internal sealed class MemoryGovernor(
         transactions.BytesMax = IsEnforcing ? limits.TransactionBytes : long.MaxValue;
         transactions.RoomBytes = limits.TransactionCeilingBytes - resident + reusable;
         bool mayOverdraw = resident <= limits.TransactionCeilingBytes && AreStoresAtMinimum;
-        transactions.OverdraftBytes = mayOverdraw ? OverdraftFactor * transactions.KeptBytes(now) : 0;
+        _shortfall.Tick(wanted > 0 ? wanted - transactions.RoomBytes : 0, transactions.KeptBytes(now) > 0, now);
+        transactions.OverdraftBytes = Math.Max(
+            mayOverdraw ? OverdraftFactor * transactions.KeptBytes(now) : 0,
+            _shortfall.Bytes > 0 ? _shortfall.Bytes + limits.TransactionCeilingBytes - limits.ProcessBytes : 0);
         _ticksWithoutRoom = wanted > 0 && wanted > transactions.RoomBytes ? _ticksWithoutRoom + 1 : 0;
         if (_ticksWithoutRoom >= TicksBeforeCompaction && HasMuchFreeHeap(limits.ProcessBytes))
             _compactor.Request(now);

@@ -15,6 +15,11 @@ public interface IJsonReferences
     /// <summary>The member of an object with this quoted name, or <see cref="JsonTree.None"/>.</summary>
     int Member(int reference, ReadOnlySpan<byte> name);
 
+    /// <summary>
+    /// The elements or members in order, except for some that have no member with this quoted name at any depth.
+    /// </summary>
+    IEnumerable<int> ChildrenThatMayHave(int reference, byte[] name);
+
     /// <summary>The entire compact text, which stays valid as long as the tree.</summary>
     ReadOnlySpan<byte> Text(int reference);
 

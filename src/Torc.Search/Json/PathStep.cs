@@ -32,11 +32,21 @@ public sealed record PathStep(Selector[] Selectors, bool IsRecursive = false)
                 continue; // A filter has already tested this scalar as a child.
             foreach (Selector selector in Selectors)
                 selector.Select(tree, value, found);
-            if (!IsRecursive || !tree.IsReference(value))
-                continue;
-            foreach (int child in tree.Children(value))
-                Select(tree, child, found);
+            if (IsRecursive && tree.IsReference(value))
+                SelectInLargeValue(tree, value, found);
         }
+    }
+
+    private void SelectInLargeValue(JsonTree tree, int reference, List<int> found)
+    {
+        if (Selectors is [Selector.Member member])
+        {
+            foreach (int child in tree.References!.ChildrenThatMayHave(reference, member.Name))
+                Select(tree, child, found);
+            return;
+        }
+        foreach (int child in tree.Children(reference))
+            Select(tree, child, found);
     }
 }
 

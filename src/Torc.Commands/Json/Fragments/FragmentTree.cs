@@ -15,6 +15,9 @@ internal sealed class FragmentTree : IJsonReferences, IDisposable
     /// <summary>Most names in a leaf differ in length or early, so comparing them costs less than a step.</summary>
     private const int NamesPerStep = 8;
 
+    /// <summary>Searching the text of a leaf is far cheaper than loading it.</summary>
+    private const int SearchedBytesPerStep = 64;
+
     private readonly FragmentList _list;
     private readonly Dictionary<int, LargeValue> _references = [];
     private readonly List<Fragment> _leaves = []; // those that are loaded, in the order of their values
@@ -54,11 +57,13 @@ internal sealed class FragmentTree : IJsonReferences, IDisposable
             _enumerated = (reference, _references[reference]);
         LargeValue value = _enumerated.Value;
         if (value.Root.Type == JsonType.Object)
-            return (value.Members ??= ListMembers(value.Root))[index];
+            return (value.Members ??= ListChildren(value.Root, name: null))[index];
         if (value.Leaf is null || (uint)(index - value.LeafStart) >= value.Leaf.Values.Length)
             FindElement(value, index);
         return value.Leaf!.Values[index - value.LeafStart];
     }
+
+    public IEnumerable<int> ChildrenThatMayHave(int reference, byte[] name) => ListChildren(RootOf(reference), name);
 
     public int Member(int reference, ReadOnlySpan<byte> name)
     {
@@ -187,20 +192,35 @@ internal sealed class FragmentTree : IJsonReferences, IDisposable
         array.LeafStart = start;
     }
 
-    private int[] ListMembers(Fragment root)
+    /// <summary>Lists elements or members in order. Given a name, it skips the leaves that cannot contain it.</summary>
+    private int[] ListChildren(Fragment root, byte[]? name)
     {
         List<long> sequences = [];
         List<int> members = [];
         Add(root);
-        return Array.ConvertAll(MemberOrder.Of(CollectionsMarshal.AsSpan(sequences)), index => members[index]);
+        return root.Type == JsonType.Object
+            ? Array.ConvertAll(MemberOrder.Of(CollectionsMarshal.AsSpan(sequences)), index => members[index])
+            : [.. members];
 
         void Add(Fragment fragment)
         {
+            if (name is not null && IsLeafWithout(fragment, name))
+                return;
             sequences.AddRange(Load(fragment).Sequences);
             members.AddRange(fragment.Values);
             foreach (Fragment child in fragment.Children)
                 Add(child);
         }
+    }
+
+    /// <summary>A subtree of one fragment is a leaf without references, so its bytes have all of its names.</summary>
+    private bool IsLeafWithout(Fragment fragment, ReadOnlySpan<byte> name)
+    {
+        if (fragment is not { IsLoaded: false, Summary.Fragments: 1 })
+            return false;
+        ReadOnlySpan<byte> bytes = _list[fragment.Rank];
+        Values.Limits.SpendSteps(1 + (bytes.Length / SearchedBytesPerStep));
+        return bytes.IndexOf(name) < 0;
     }
 
     /// <summary>The value behind a reference, with whatever has been looked up in it.</summary>

@@ -65,7 +65,7 @@ public abstract class PagedValue
 
     public static bool Supports(RowKind kind) => kind
         is RowKind.Hash or RowKind.Set or RowKind.SortedSet or RowKind.List or RowKind.Stream or RowKind.Series
-        or RowKind.JsonFragments;
+        or RowKind.JsonFragments or RowKind.Suggestions;
 
     /// <summary>
     /// Whether an edit fits the value. Its new nodes must also fit the limit for one command, unless it can be applied

@@ -191,7 +191,8 @@ internal sealed class PagedRows
     /// <summary>Whether a value of this type and length could be paged. Thread-safe.</summary>
     public bool MayPage(in RecordKey key, RowKind kind, long length) =>
         length >= Options.RowBytesMin && PagedValue.Supports(kind) && _shard.IsPersistent
-        && _shard.View.Map?.Level >= ClusterLevel.PagedRows && _shard.Chunks.MayChunk(key)
+        && _shard.Chunks.MayChunk(key) && _shard.View.Map?.Level
+            >= (kind == RowKind.Suggestions ? ClusterLevel.PagedSuggestions : ClusterLevel.PagedRows)
         && Math.Max(Options.Shape.SequentialLeafBytesMax, Options.Shape.ChildrenMax * ChildBytesMax) * NodesPerRecordMin
             <= _shard.RecordBytesMax;
 
