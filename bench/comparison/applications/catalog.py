@@ -31,6 +31,7 @@ class Commands:
     write: str = ""  # the command of the next two options
     write_share: float = 0  # the share of the pipelines that `write` replaces
     writers: int = 0  # how many of the clients send only `write`; their commands are checked, but not measured
+    has_one_number: bool = False  # whether every <n> of a pipeline is the same number
     clients: int = CONNECTIONS
     pipeline: int = 16
 

@@ -83,7 +83,7 @@ def command_client(load: Commands, ports: list[int], is_redis: bool) -> Iterator
     if load.reply:
         requests: Iterator[bytes] = itertools.cycle(prepared_pipelines(template, load.numbers))
     else:
-        requests = random_pipelines(template, load.numbers)
+        requests = random_pipelines(template, load.numbers, load.has_one_number)
     with ExitStack() as stack:
         links = [stack.enter_context(connect(ports[number % len(ports)])) for number in range(load.clients)]
         for link in links:
@@ -111,11 +111,12 @@ def pipeline_template(load: Commands, is_redis: bool) -> bytes:
     return b"".join(itertools.islice(itertools.cycle(encoded), load.pipeline)).replace(PLACEHOLDER.encode(), b"%012d")
 
 
-def random_pipelines(template: bytes, numbers: int) -> Iterator[bytes]:
+def random_pipelines(template: bytes, numbers: int, has_one_number: bool = False) -> Iterator[bytes]:
     population = range(numbers)
     draws = template.count(b"%")
+    repeats = draws if has_one_number else 1
     while True:
-        yield template % tuple(random.choices(population, k=draws))
+        yield template % tuple(random.choices(population, k=draws // repeats) * repeats)
 
 
 @functools.lru_cache(maxsize=1)  # All servers of a load share the pipelines, which take 150 MB for a million SETs.

@@ -57,8 +57,12 @@ def with_waitaof(commands: Commands) -> Commands:
 SET = f"SET key:<n> {VALUE}"
 GET = replace(unpipelined("GET key:<n>", rf"\${len(VALUE)}\r\n{VALUE}\r\n"), fills=True)
 GET_AND_SET = replace(GET, write=SET, pattern=GET.pattern + r"|\+OK\r\n")
-MULTI = Commands("", ("MULTI", SET, SET, "EXEC"), clients=CLIENTS, pipeline=4,
-                 pattern=r"\+OK\r\n(?:\+QUEUED\r\n){2}\*2\r\n(?:\+OK\r\n){2}")
+QUEUED_TWICE = r"\+OK\r\n(?:\+QUEUED\r\n){2}\*2\r\n"
+MULTI = Commands("", ("MULTI", "INCR hits:<n>", "PEXPIRE hits:<n> 86400000", "EXEC"), clients=CLIENTS, pipeline=4,
+                 pattern=QUEUED_TWICE + INTEGER * 2, has_one_number=True)
+MULTI_TAGGED = replace(MULTI, commands=("MULTI", f"SET {{<n>}}a {VALUE}", f"SET {{<n>}}b {VALUE}", "EXEC"),
+                       pattern=QUEUED_TWICE + r"\+OK\r\n" * 2)
+MULTI_UNTAGGED = replace(MULTI_TAGGED, commands=("MULTI", SET, SET, "EXEC"), has_one_number=False)
 
 # The limiter on many keys comes last, because its keys expire a minute later, which would disturb the next load.
 CLUSTER_LOADS = (
@@ -68,7 +72,9 @@ CLUSTER_LOADS = (
     Load("get-beside-writers", "`GET` by 3 clients beside 24 writers", replace(GET_AND_SET, clients=27, writers=24),
          writes=False),
     Load("set", "`SET`", unpipelined(SET, r"\+OK\r\n")),
-    Load("multi", "`MULTI` with two `SET`s, counted as four commands", MULTI),
+    Load("multi", "`MULTI`, two writes to one key", MULTI),
+    Load("multi-tagged", "`MULTI`, two keys with a hash tag", MULTI_TAGGED),
+    Load("multi-untagged", "`MULTI`, two keys without one", MULTI_UNTAGGED),
     Load("incr", "`INCR`", unpipelined("INCR counter:<n>", INTEGER)),
     Load("lpush", "`LPUSH` to one key", unpipelined("LPUSH list job", INTEGER)),
     Load("limiter-one-key", "Lua limiter, one key", limiter("limit")),
