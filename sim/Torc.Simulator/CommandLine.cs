@@ -50,6 +50,7 @@ public sealed record CommandLine
           --indexes           keep indexes, and have clients query and watch them while they change their documents
           --paging            page collections in every run, instead of in seven out of ten
           --no-paging         page them in no run, which is several times faster
+          --local-reads       turn on local reads, with three replicas in one data center
           --policies          add a linearizable database and one with siblings; 15 seeds cover all pairs of six fault types
           --order-writes      check racing SET, DEL, EXPIRE and PERSIST for linearizability too, along with GET,
                               INCR, APPEND, SET NX and GETDEL
@@ -136,6 +137,8 @@ public sealed record CommandLine
 
     /// <summary>Whether every run pages its collections, or none. By default, each seed decides.</summary>
     public bool? Paging { get; init; }
+
+    public bool LocalReads { get; init; }
 
     /// <summary>Every run has indexes, and clients that query them.</summary>
     public bool Indexes { get; init; }
@@ -228,6 +231,8 @@ public sealed record CommandLine
                 IsUpgraded = false,
             };
         }
+        if (LocalReads)
+            settings = LocalReadRuns.Into(settings, seed);
         if (Upgrade)
             settings = Upgrades.FromLastRelease(settings);
         return RunPlan.Of(seed, settings, micros) with { Defect = Defect };
@@ -277,6 +282,7 @@ public sealed record CommandLine
         "--active-active" => this with { IsActiveActive = true },
         "--cache" => this with { Cache = true },
         "--indexes" => this with { Indexes = true },
+        "--local-reads" => this with { LocalReads = true },
         "--paging" => this with { Paging = true },
         "--no-paging" => this with { Paging = false },
         "--policies" => this with { Policies = true },

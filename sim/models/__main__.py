@@ -1,7 +1,8 @@
-"""Checks the write batch protocol. Exits with 1 if a history is bad, or if a rule is not shown to be needed."""
+"""Checks write batches or read grants. Exits with 1 if a history is bad, or a rule is not shown to be needed."""
 import argparse
 import sys
 
+from . import grants
 from .cluster import Verdict
 from .contention import compare
 from .schedules import SCHEDULES
@@ -36,7 +37,7 @@ def check_rule(rule: Rule, seeds: range) -> bool:
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python3 -m sim.models", description=__doc__)
-    parser.add_argument("part", choices=["safety", "rules", "contention"])
+    parser.add_argument("part", choices=["safety", "rules", "contention", "grants"])
     parser.add_argument("--first", type=int, default=0, help="the first seed")
     parser.add_argument("--seeds", type=int, default=2000, help="the number of random histories in each search")
     arguments = parser.parse_args()
@@ -45,6 +46,8 @@ def main() -> int:
         return int(not check_safety(seeds))
     if arguments.part == "rules":
         return int(not all([check_rule(rule, seeds) for rule in Rule]))
+    if arguments.part == "grants":
+        return int(not grants.check(seeds))
     compare()
     return 0
 

@@ -1,10 +1,12 @@
 using System.Collections.Frozen;
+using Torc.Base;
 using Torc.Commands;
 using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Core.Replication;
 using Torc.Core.Rows.Streams;
 using Torc.Hosting.Shards;
+using Torc.Node.Replication.LocalReads;
 using Torc.Node;
 using Torc.Node.Replication.Rows;
 using Torc.Platform.Runtime;
@@ -46,6 +48,7 @@ internal static class NodeConfiguration
         Eviction = settings.Get(CacheSettings.Policy),
         ProcessBytesMax = CacheSettings.LimitOf(settings, MemoryScope.Process),
         DataBytesMax = CacheSettings.LimitOf(settings, MemoryScope.Data),
+        LocalReads = new LocalReadOptions { IsClockReliable = !PortableMode.IsOn },
         HotKeys = HotKeySettings.Options(settings),
         Dialect = ValkeySettings.DialectOf(settings),
         AvailabilityZone = settings.Get(ValkeySettings.AvailabilityZone),

@@ -2,6 +2,7 @@ using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys;
+using Torc.Node.Replication.LocalReads;
 using Torc.Node.Replication.Notifications;
 using Torc.Protocols.Resp;
 
@@ -184,6 +185,8 @@ public sealed record NodeOptions
     public long MaxMemoryBytes => Math.Max(ProcessBytesMax, DataBytesMax);
 
     public HotKeyOptions HotKeys { get; init; } = new();
+
+    public LocalReadOptions LocalReads { get; init; } = new();
 
     /// <summary>
     /// Whether this node's clients get the behavior of Redis or of Valkey, on whichever node their commands run.

@@ -19,6 +19,7 @@ public sealed class SeedBatch(CommandLine line, TextWriter output)
     private readonly RunKind[] _kinds = line.Mix is { } group ? RunKinds.Of(group) : [];
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly RouteCounts _routes = new();
+    private long _localReads;
     private readonly FeedCoverage _feeds = new();
     private PagingCoverage _paging = new();
     private double _simulatedSeconds;
@@ -98,6 +99,7 @@ public sealed class SeedBatch(CommandLine line, TextWriter output)
         _simulatedSeconds += result.SimulatedMicros / 1e6;
         _paging = _paging.Plus(result.Paging);
         _routes.Add(result.Routes);
+        _localReads += result.LocalReads;
         _finishedUpgrades += result.HasFinishedUpgrade ? 1 : 0;
         if (result.Feeds is { } coverage)
             _feeds.Add(coverage);
@@ -126,6 +128,7 @@ public sealed class SeedBatch(CommandLine line, TextWriter output)
             double seconds = _clock.Elapsed.TotalSeconds;
             output.WriteLine($"write routes:\n{_routes}");
             output.WriteLine(_paging);
+            output.WriteLine($"{_localReads} quorum reads were local");
             output.WriteLine($"{_finishedUpgrades} rolling upgrades raised the cluster level under load");
             output.WriteLine($"{_simulatedSeconds / 3600:F1} simulated hours in {seconds:F0} s, "
                 + $"{_simulatedSeconds / seconds:F0}x");

@@ -479,6 +479,7 @@ internal sealed class NodeHost
         Defect.ReplyBeforeSync or Defect.ReplyBeforeWrite => GateDefect.NothingWaits,
         Defect.AckBeforeSync or Defect.AcceptanceNotLogged => GateDefect.FramesDoNotWait,
         Defect.ReadBeforeSync => GateDefect.ReadsDoNotWait,
+        Defect.RevocationNotAwaited => GateDefect.RevocationsDoNotWait,
         _ => GateDefect.None,
     };
 

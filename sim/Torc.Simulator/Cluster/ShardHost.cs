@@ -31,7 +31,7 @@ internal sealed class ShardHost
         _defect = defect;
         GateMode modeInEffect = defect switch
         {
-            GateDefect.None => mode,
+            GateDefect.None or GateDefect.RevocationsDoNotWait => mode,
             GateDefect.NothingWaits => GateMode.Open,
             _ => GateMode.UntilSynced,
         };
@@ -51,6 +51,7 @@ internal sealed class ShardHost
         Shard.BeginTurn(_host.Now, outbox);
         inputs(Shard);
         Shard.EndTurn();
+        bool hasLimitRisen = _defect != GateDefect.RevocationsDoNotWait && _gate.Limit(Shard.RevealableOffset);
         _host.DropCleanNodes(Shard.Paging.Cache);
         _host.Report(outbox.Events);
         _host.SendImmediate(outbox);
@@ -64,6 +65,8 @@ internal sealed class ShardHost
         PerformGated(outbox);
         StartFlush();
         _host.Deliver(bytesOfReady, ready);
+        if (hasLimitRisen)
+            ReleaseOpen();
         if (!Shard.HasSyncTimedOut)
             return;
         Outbox errors = _host.RentOutbox();
@@ -291,6 +294,9 @@ internal enum GateDefect
 
     /// <summary>Replies to reads leave at once, and everything else waits until the log is synced.</summary>
     ReadsDoNotWait,
+
+    /// <summary>Output waits for the log, but not for the revocation of grants.</summary>
+    RevocationsDoNotWait,
 }
 
 /// <summary>The kind of a disk operation, which determines its simulated duration.</summary>

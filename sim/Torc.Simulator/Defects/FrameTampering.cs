@@ -65,6 +65,7 @@ internal abstract class FrameTampering
         >= Defect.ChainBaseIgnored and <= Defect.SiteVoteAfterWipe => new BrokenSiteRounds(defect),
         Defect.FallbackKeepsVersion => new ReusedVersions(),
         Defect.SicknessNotReported => new HiddenSickness(),
+        Defect.RevokedGrantKept or Defect.LeaseOutlastsWait => new BrokenGrants(defect),
         Defect.RetryProposed => new ProposedRetries(),
         Defect.HoldsNotConfirmed or Defect.HoldsNotReleased => new BrokenHolds(defect),
         >= Defect.RequestRecordNotWritten and <= Defect.OtherSettingsAccepted => new BrokenEnvelopes(defect),

@@ -513,4 +513,13 @@ public enum Defect
 
     /// <summary>Heartbeats do not say that their sender is distant, or that its disk is slow or has hung.</summary>
     SicknessNotReported,
+
+    /// <summary>A replica confirms the revocation of a grant for local reads, but keeps using it.</summary>
+    RevokedGrantKept,
+
+    /// <summary>A replica uses its grants for longer than their grantor waits.</summary>
+    LeaseOutlastsWait,
+
+    /// <summary>A replica reveals a change before the holders of its grants have confirmed their revocation.</summary>
+    RevocationNotAwaited,
 }

@@ -38,6 +38,9 @@ internal static class Provocation
         Defect.UnsyncedReplicaCounts => ShortTimeouts(StrictQuorums(drawn, FaultKind.Wipe)),
         Defect.SupersededWriteCounts => StaleCoordinators(drawn),
         Defect.WeakReads or Defect.DigestAlwaysMatches => StrictQuorums(drawn, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.Pause),
+        Defect.RevokedGrantKept or Defect.LeaseOutlastsWait or Defect.RevocationNotAwaited => LocalReadRuns.Into(
+            ReadHeavy(StrictQuorums(drawn, FaultKind.CutOneWay, FaultKind.Isolate, FaultKind.SlowLink), "p", 300),
+            seed: 1),
         Defect.HintCountsInStrictQuorum => Hints(drawn, FaultKind.Isolate, FaultKind.Kill),
         // With two replicas, of which one is down, a write is stored only on its coordinator and as a hint.
         Defect.HintDroppedBeforeAck => Hints(drawn, FaultKind.Kill, FaultKind.Kill, FaultKind.Isolate, FaultKind.Wipe) with { Replicas = 2, Sloppy = true },

@@ -28,6 +28,7 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     private readonly Dictionary<Unsigned128, long> _stampedMicros = [];
     private readonly SortedSet<int> _damaged = [];
     private readonly RouteCounts _routesBefore = new();
+    private long _localReadsBefore;
     private CoalescingCounts _coalescedBefore;
     private EnvelopeCounts _envelopesBefore;
 
@@ -58,6 +59,9 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     /// </summary>
     public EnvelopeCounts Envelopes => _nodes.Values.Aggregate(_envelopesBefore, AddEnvelopes);
 
+    /// <summary>The quorum reads that were answered with a grant, summed over all nodes and their restarts.</summary>
+    public long LocalReads => _localReadsBefore + _nodes.Values.Sum(LocalReadsOf);
+
     /// <summary>Adds up the write routes of all nodes and their restarts.</summary>
     public RouteCounts CountRoutes()
     {
@@ -78,6 +82,7 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
         {
             _envelopesBefore = AddEnvelopes(_envelopesBefore, earlier);
             _routesBefore.Add(earlier);
+            _localReadsBefore += LocalReadsOf(earlier);
         }
         _nodes[node] = torc;
         _damaged.Remove(node);
@@ -255,4 +260,6 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
             MayCountHints = settings.Sloppy,
         };
     }
+
+    private static long LocalReadsOf(TorcNode node) => node.Shards.Sum(static each => each.KeyStats.Current.LocalReads);
 }

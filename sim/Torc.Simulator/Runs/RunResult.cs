@@ -56,6 +56,9 @@ public sealed record RunResult(
 
     public RouteCounts Routes { get; init; } = new();
 
+    /// <summary>The quorum reads that a replica has answered by itself.</summary>
+    public long LocalReads { get; init; }
+
     /// <summary>Whether a rolling upgrade raised the cluster level to the newest while the clients ran.</summary>
     public bool HasFinishedUpgrade { get; init; }
 

@@ -231,6 +231,9 @@ public sealed record RunSettings
     /// <summary>Whether peers authenticate their links with a shared cluster secret.</summary>
     public bool HasClusterSecret { get; init; }
 
+    /// <summary>Whether all databases start with local reads (see <see cref="LocalReadRuns"/>).</summary>
+    public bool HasLocalReads { get; init; }
+
     /// <summary>Whether a power loss can destroy acknowledged writes.</summary>
     public bool PowerLossLosesData => Storage.Durability != Durability.Always;
 
@@ -239,7 +242,10 @@ public sealed record RunSettings
         [.. Enumerable.Range(0, Nodes).Select(SimulatedMachine.AddressOf)],
         OmitsPartitions ? null : Partitions,
         Replicas,
-        [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id => new KeyspaceSettings((byte)id, ReadLevel, WriteLevel, Sloppy, PolicyOf(id)))]);
+        [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id => new KeyspaceSettings((byte)id, ReadLevel, WriteLevel, Sloppy, PolicyOf(id))
+        {
+            LocalReads = HasLocalReads ? LocalReadsState.On : LocalReadsState.Off,
+        })]);
 
     private KeyspacePolicy PolicyOf(int keyspace) => (HasPolicies, keyspace) switch
     {

@@ -585,6 +585,7 @@ public sealed class SimulationRun
         PipelineReads = _pipelines.Reads,
         QueueMoves = _jobs.Moves,
         Routes = _observer.CountRoutes(),
+        LocalReads = _observer.LocalReads,
         HasFinishedUpgrade = _hasFinishedUpgrade,
         Paging = CountPaging(),
         Feeds = _feeds?.Coverage,

@@ -91,7 +91,7 @@ internal sealed class Operator
                 break;
             case ChangeKind.ConsistencyLevels:
                 Submit(random, ChangeKind.ConsistencyLevels, view => view.Map!.KeyspaceOf(0) is not { } keyspace ? null : new OperatorRequest.Change(
-                    new ChangeRequest.Keyspaces([keyspace with { Read = DrawLevel(random), Write = DrawLevel(random) }])));
+                    new ChangeRequest.Keyspaces([Redraw(keyspace, random)])));
                 break;
             case ChangeKind.Rebalance:
                 Submit(random, ChangeKind.Rebalance, _ => new OperatorRequest.Change(new ChangeRequest.Rebalance()));
@@ -262,4 +262,13 @@ internal sealed class Operator
     private void Count(ChangeKind kind) => Counts[kind] = Counts.GetValueOrDefault(kind) + 1;
 
     private void At(long atMicros, Action action) => _queue.At(atMicros, OperatorLabel, action);
+
+    private static KeyspaceSettings Redraw(KeyspaceSettings keyspace, SeededRandom random) => keyspace with
+    {
+        Read = DrawLevel(random),
+        Write = DrawLevel(random),
+        LocalReads = keyspace.LocalReads != LocalReadsState.Off && random.Chance(0.7)
+            ? LocalReadsState.On
+            : LocalReadsState.Off,
+    };
 }

@@ -95,9 +95,10 @@ internal static class ClusterChangeCommands
     private static Command Database()
     {
         Argument<string[]> words = Words(
-            "word", "The default consistency levels, pipeline order and use of sloppy quorums to set. Without any, "
-            + "the conflict policy is shown.", 0,
-            "--db NUMBER [READ level] [WRITE level] [PIPELINE-ORDER order] [SLOPPY-QUORUM on|off]");
+            "word", "The default consistency levels, pipeline order, use of sloppy quorums and local reads to set. "
+            + "Without any, the conflict policy is shown.", 0,
+            "--db NUMBER [READ level] [WRITE level] [PIPELINE-ORDER order] [SLOPPY-QUORUM on|off] "
+            + "[LOCAL-READS on|off]");
         var db = new Option<string>("--db")
         {
             Description = "The database. Its number can also be given as the first argument.",

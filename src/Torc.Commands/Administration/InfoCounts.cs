@@ -55,6 +55,7 @@ internal static class InfoCounts
         InfoSections.Line(text, "torc_expiry_lag_seconds", InfoSections.Decimal(session.Node.ExpiryLagMs / 1e3, "F3"));
         InfoSections.Line(text, "evicted_keys", keys.Evicted);
         InfoSections.Line(text, "torc_conflict_lost_writes", keys.LostWrites);
+        InfoSections.Line(text, "torc_local_reads", keys.LocalReads);
         InfoSections.Line(text, "keyspace_hits", keys.Hits);
         InfoSections.Line(text, "keyspace_misses", keys.Misses);
         InfoSections.Line(text, "total_error_replies", session.Node.Metrics.Errors.Total);

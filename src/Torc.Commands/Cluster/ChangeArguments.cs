@@ -13,7 +13,8 @@ internal static class ChangeArguments
 {
     public const string Syntax = "JOIN [address ...] | LEAVE node [node ...] | REMOVE node [node ...] | REPLACE node [address] | WEIGHT node weight | "
         + "REBALANCE | REPLICAS number-or-dc:number,... | "
-        + "DATABASE db [READ level] [WRITE level] [PIPELINE-ORDER order] [SLOPPY-QUORUM <ON | OFF>] | "
+        + "DATABASE db [READ level] [WRITE level] [PIPELINE-ORDER order] [SLOPPY-QUORUM <ON | OFF>] "
+        + "[LOCAL-READS <ON | OFF>] | "
         + "FAILOVER dc [FORCE] | FAILBACK dc [FORGET]";
 
     /// <summary>
@@ -152,14 +153,15 @@ internal static class ChangeArguments
             problem = $"ERR database {id} does not exist";
             return null;
         }
-        const string expected =
-            "expected DATABASE db [READ level] [WRITE level] [PIPELINE-ORDER order] [SLOPPY-QUORUM on|off]";
+        const string expected = "expected DATABASE db [READ level] [WRITE level] [PIPELINE-ORDER order] "
+            + "[SLOPPY-QUORUM on|off] [LOCAL-READS on|off]";
         HashSet<string> given = [];
         problem = "";
         for (at++; at < arguments.Count; at += 2)
         {
             string option = arguments[at].Text().ToUpperInvariant(), value = arguments[at + 1].Text();
-            if (option is not ("READ" or "WRITE" or "PIPELINE-ORDER" or "SLOPPY-QUORUM"))
+            bool isOn = arguments[at + 1].Is("ON"u8), isSwitch = option is "SLOPPY-QUORUM" or "LOCAL-READS";
+            if (option is not ("READ" or "WRITE" or "PIPELINE-ORDER") && !isSwitch)
                 problem = $"ERR unexpected argument '{arguments[at].Text()}'; {expected}";
             else if (!given.Add(option))
                 problem = $"ERR {option} is given twice; {expected}";
@@ -167,10 +169,14 @@ internal static class ChangeArguments
                 settings = settings with { PipelineOrder = order };
             else if (option == "PIPELINE-ORDER")
                 problem = $"ERR unknown pipeline order '{value}'; the orders are {PipelineOrders.AllNames}";
-            else if (option == "SLOPPY-QUORUM" && (arguments[at + 1].Is("ON"u8) || arguments[at + 1].Is("OFF"u8)))
-                settings = settings with { Sloppy = arguments[at + 1].Is("ON"u8) };
+            else if (isSwitch && !isOn && !arguments[at + 1].Is("OFF"u8))
+                problem = $"ERR {option} must be on or off, not '{value}'";
             else if (option == "SLOPPY-QUORUM")
-                problem = $"ERR SLOPPY-QUORUM must be on or off, not '{value}'";
+                settings = settings with { Sloppy = isOn };
+            else if (option == "LOCAL-READS" && isOn && FindLocalReadsObstacle(view.Map, settings) is { } obstacle)
+                problem = $"ERR LOCAL-READS requires {obstacle}";
+            else if (option == "LOCAL-READS")
+                settings = settings with { LocalReads = isOn ? LocalReadsState.On : LocalReadsState.Off };
             else if (Levels.TryParse(value, out ConsistencyLevel level))
                 settings = option == "READ" ? settings with { Read = level } : settings with { Write = level };
             else
@@ -187,6 +193,15 @@ internal static class ChangeArguments
         }
         return new ChangeRequest.Keyspaces([settings]);
     }
+
+    private static string? FindLocalReadsObstacle(ClusterMap map, KeyspaceSettings database) =>
+        map.Level < ClusterLevel.LocalReads
+            ? $"cluster level {ClusterLevel.LocalReads}, but the cluster is at level {map.Level}; upgrade all nodes or "
+                + "raise cluster-level-max"
+        : map.DataCenterCount > 1 ? "a cluster in one data center; use READ LOCAL_QUORUM to avoid the other ones"
+        : map.ReplicasPerPartition > 3 ? $"at most three replicas, but the cluster has {map.ReplicasPerPartition}"
+        : database.Policy != KeyspacePolicy.Lww ? "the conflict policy lww; use another database for these keys"
+        : null;
 
     private static ChangeRequest.ReplicationFactor? ParseReplicationFactor(string text, out string problem)
     {

@@ -32,7 +32,8 @@ internal static class ChangeCommands
         "REBALANCE", "    Move replicas to neighbors in a ring, so that each node has few peers.",
         "REPLICAS <number> | <dc>:<number>[,<dc>:<number> ...]",
         "    Change the replication factor, for the cluster or for each data center.",
-        "DATABASE <db> [READ <level>] [WRITE <level>] [PIPELINE-ORDER <order>] [SLOPPY-QUORUM on|off]",
+        "DATABASE <db> [READ <level>] [WRITE <level>] [PIPELINE-ORDER <order>] [SLOPPY-QUORUM on|off] "
+            + "[LOCAL-READS on|off]",
         "    Change a database's default consistency levels, pipeline order and use of sloppy quorums.",
         "POLICY <db> [lww | linearizable | siblings | active-active]",
         "    Show a database's conflict policy, or change it if the database is empty.",
@@ -74,8 +75,10 @@ internal static class ChangeCommands
                     PreferredName = "torc.cluster|replicas",
                 },
                 Make("keyspace", -5, OnChange,
-                    "db [READ level] [WRITE level] [PIPELINE-ORDER order] [SLOPPY-QUORUM <ON | OFF>]",
-                    "Changes a database's default consistency levels, pipeline order and use of sloppy quorums.") with
+                    "db [READ level] [WRITE level] [PIPELINE-ORDER order] [SLOPPY-QUORUM <ON | OFF>] "
+                    + "[LOCAL-READS <ON | OFF>]",
+                    "Changes a database's default consistency levels, pipeline order, use of sloppy quorums and local "
+                    + "reads.") with
                 {
                     PreferredName = "torc.cluster|database",
                 },

@@ -335,6 +335,9 @@ public static class ClusterLevel
     /// <summary>An autocomplete dictionary can be stored as a tree of pages.</summary>
     public const byte PagedSuggestions = 10;
 
+    /// <summary>A database can let its replicas answer quorum reads from their own data, under grants.</summary>
+    public const byte LocalReads = 10;
+
     /// <summary>From this level on a rename within a partition gives a value's chunks to the new key.</summary>
     public const byte Handovers = 10;
 

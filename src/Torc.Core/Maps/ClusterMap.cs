@@ -31,6 +31,7 @@ public sealed class ClusterMap
     private readonly uint _siblingsMask;
     private readonly uint _activeActiveMask;
     private readonly uint _fencedMask;
+    private readonly uint _localReadsMask;
     private int[]? _replicaCounts; // in the order of Nodes, computed on first use
     private Tuple<ushort, ushort[]>? _lastPartitionsOf;
 
@@ -51,6 +52,8 @@ public sealed class ClusterMap
         _siblingsMask = MaskOf(static keyspace => keyspace.Policy == KeyspacePolicy.Siblings);
         _activeActiveMask = MaskOf(static keyspace => keyspace.Policy == KeyspacePolicy.ActiveActive);
         _fencedMask = MaskOf(static keyspace => keyspace.FenceEpoch != 0);
+        _localReadsMask = MaskOf(static keyspace =>
+            keyspace is { LocalReads: LocalReadsState.On, Policy: KeyspacePolicy.Lww, FenceEpoch: 0 });
         Users = draft.Users;
         Indexes = draft.Indexes;
         Scaling = draft.Scaling;
@@ -237,6 +240,12 @@ public sealed class ClusterMap
 
     /// <summary>Whether the conflict policy of the database with a storage number is being changed.</summary>
     public bool IsFenced(byte storageId) => storageId < KeyspaceSettings.UserKeyspacesMax && (_fencedMask >> storageId & 1) != 0;
+
+    /// <summary>Whether local reads are on and in effect for the database with a storage number.</summary>
+    public bool HasLocalReadsAt(byte storageId) =>
+        storageId < KeyspaceSettings.UserKeyspacesMax && (_localReadsMask >> storageId & 1) != 0 && DataCenterCount == 1;
+
+    public bool HasHadLocalReads => Keyspaces.Any(static keyspace => keyspace.LocalReads != LocalReadsState.Off);
 
     public bool IsReplica(int partition, ushort node) => ReplicasOf(partition).Contains(node);
 

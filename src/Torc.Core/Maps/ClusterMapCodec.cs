@@ -17,9 +17,10 @@ namespace Torc.Core.Maps;
 ///                  HTTP port 2, data center, rack, weight 4, state 1
 ///  removed nodes:  count 2, then for each: ID 2, birth 8
 ///  voters:         a node set, which is count 1, then for each node: ID 2
-///  databases:      count 1, then for each: ID 1, read level 1, write level 1, flags 1, fence epoch 8 if fenced
+///  databases:      count 1, then for each: ID 1, read level 1, write level 1, flags 1, fence epoch 8 if fenced,
+///                  state of local reads 1 if they have ever been on
 ///                  flags = sloppy + 2 * policy + 16 if it was sloppy (level 10) + 32 * pipeline order (level 8)
-///                  + 128 if fenced (level 6)
+///                  + 128 if fenced (level 6) + 8 if local reads have ever been on (level 10)
 ///  partitions:     for each: epoch of its last change 8, node set, move stage 1, target node set unless stage is 0
 ///  storage:        for each database: storage number 1. Present after SWAPDB or if more follows (level 5).
 ///  sections:       users, indexes, scaling, failovers and feeds, up to the last nonempty one: length 4, bytes
@@ -28,7 +29,7 @@ namespace Torc.Core.Maps;
 internal static class ClusterMapCodec
 {
     private const int FencedBit = 0x80, OrderBits = 0x60, OrderShift = 5, SkipsAbsentBit = 0x80;
-    private const int WasSloppyBit = 0x10;
+    private const int WasSloppyBit = 0x10, LocalReadsBit = 0x08;
 
     public static void Write(ByteWriter to, ClusterMap map)
     {
@@ -96,9 +97,12 @@ internal static class ClusterMapCodec
         int fenced = keyspace.FenceEpoch == 0 ? 0 : FencedBit;
         int order = (int)keyspace.PipelineOrder << OrderShift;
         int sloppy = (keyspace.Sloppy ? 1 : 0) | (keyspace.WasSloppy ? WasSloppyBit : 0);
-        to.WriteByte((byte)(sloppy | (int)keyspace.Policy << 1 | order | fenced));
+        int localReads = keyspace.LocalReads == LocalReadsState.Off ? 0 : LocalReadsBit;
+        to.WriteByte((byte)(sloppy | (int)keyspace.Policy << 1 | order | fenced | localReads));
         if (fenced != 0)
             to.WriteUInt64(keyspace.FenceEpoch);
+        if (localReads != 0)
+            to.WriteByte((byte)keyspace.LocalReads);
     }
 
     public static ulong Digest(ClusterMap map)
@@ -255,14 +259,17 @@ internal static class ClusterMapCodec
         byte id = from.ReadByte(), read = from.ReadByte(), write = from.ReadByte(), flags = from.ReadByte();
         bool isFenced = (flags & FencedBit) != 0;
         ulong fenceEpoch = isFenced ? from.ReadUInt64() : 0;
-        var policy = (KeyspacePolicy)((flags & ~(FencedBit | OrderBits | WasSloppyBit)) >> 1);
+        bool hasLocalReads = (flags & LocalReadsBit) != 0;
+        var localReads = (LocalReadsState)(hasLocalReads ? from.ReadByte() : 0);
+        var policy = (KeyspacePolicy)((flags & ~(FencedBit | OrderBits | WasSloppyBit | LocalReadsBit)) >> 1);
         keyspace = new KeyspaceSettings(id, (ConsistencyLevel)read, (ConsistencyLevel)write, (flags & 1) != 0, policy)
         {
             FenceEpoch = fenceEpoch,
+            LocalReads = localReads,
             WasSloppy = (flags & WasSloppyBit) != 0,
             PipelineOrder = (PipelineOrder)((flags & OrderBits) >> OrderShift),
         };
-        return !from.Failed && isFenced == (fenceEpoch != 0);
+        return !from.Failed && isFenced == (fenceEpoch != 0) && hasLocalReads == (localReads != LocalReadsState.Off);
     }
 
     private static void WriteSet(ByteWriter to, ReadOnlySpan<ushort> nodes)

@@ -108,6 +108,9 @@ internal static class ClusterMapRules
                 return $"pipeline order of keyspace {keyspaces[index].Id}";
             if (keyspaces[index].WasSloppy && level < ClusterLevel.SloppyQuorumChanges)
                 return $"sloppy quorum of keyspace {keyspaces[index].Id}";
+            LocalReadsState localReads = keyspaces[index].LocalReads;
+            if (!Enum.IsDefined(localReads) || (localReads != LocalReadsState.Off && level < ClusterLevel.LocalReads))
+                return $"local reads of keyspace {keyspaces[index].Id}";
         }
         return null;
     }

@@ -63,6 +63,9 @@ public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, Consistenc
     /// </summary>
     public bool WasSloppy { get; init; }
 
+    /// <summary>Any value other than Off needs <see cref="ClusterLevel.LocalReads"/>.</summary>
+    public LocalReadsState LocalReads { get; init; }
+
     /// <summary>Whether a hint may ever have counted toward a write of the database.</summary>
     public bool MayHaveSloppyWrites => Sloppy || WasSloppy;
 

@@ -147,12 +147,17 @@ public static class ChangePlanner
             KeyspaceSettings present = draft.Keyspaces[index]; // the request may come from a node with an older map
             if (keyspace.Sloppy != present.Sloppy && draft.Level < ClusterLevel.SloppyQuorumChanges)
                 return LevelRefusal(draft, ClusterLevel.SloppyQuorumChanges, "Changing a database's sloppy quorums");
+            bool hasLocalReads = keyspace.LocalReads == LocalReadsState.On;
+            if (hasLocalReads && draft.Level < ClusterLevel.LocalReads)
+                return LevelRefusal(draft, ClusterLevel.LocalReads, "Turning on local reads");
             // Keep the conflict policy and the state of any change to it, which have their own procedure.
             draft.Keyspaces[index] = keyspace with
             {
                 Policy = present.Policy,
                 FenceEpoch = present.FenceEpoch,
                 WasSloppy = !keyspace.Sloppy && present.MayHaveSloppyWrites,
+                LocalReads = hasLocalReads ? LocalReadsState.On
+                    : present.LocalReads == LocalReadsState.Off ? LocalReadsState.Off : LocalReadsState.WasOn,
             };
         }
         return settings.Count == 0 ? "No database was specified." : null;

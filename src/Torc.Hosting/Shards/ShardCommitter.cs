@@ -99,7 +99,7 @@ internal sealed class ShardCommitter
     /// <summary>Whether some records are durable only through the journal of <see cref="Shared"/>.</summary>
     internal bool NeedsJournal => _needsJournal;
 
-    internal bool IsFull => _gate.HeldBytes > HeldBytesMax;
+    internal bool IsFull => _gate.HeldBytes > HeldBytesMax && !_gate.AwaitsRevocation;
 
     internal bool HoldsAny => _gate.HoldsAny;
 
@@ -107,6 +107,9 @@ internal sealed class ShardCommitter
     /// Whether the log is flushed up to the barrier as the durability setting requires: either synced or just written.
     /// </summary>
     internal bool IsFlushedTo(long barrier) => _gate.IsOpen(barrier);
+
+    /// <inheritdoc cref="DurabilityGate.Limit"/>
+    internal bool Limit(long revealableOffset) => _gate.Limit(revealableOffset);
 
     internal GateDecision Decide(Outbox outbox) => _gate.Decide(outbox);
 

@@ -281,7 +281,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         try
         {
             long appended;
-            bool isBehind, wantsPages;
+            bool isBehind, wantsPages, hasLimitRisen;
             lock (Gate)
             {
                 if (_isClosed)
@@ -294,6 +294,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
                 _shard.BeginTurn(now, outbox);
                 taken = RunInputs(work, available, outbox);
                 _shard.EndTurn();
+                hasLimitRisen = Committer.Limit(_shard.RevealableOffset);
                 _isFlushDue = _shard.AwaitsSync;
                 appended = Store.AppendedOffset;
                 if (Observers.Count > 0)
@@ -302,6 +303,8 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
                 (isBehind, wantsPages) = (Store.Cache.IsBehind, Store.Cache.NeedsPrefault);
             }
             Perform(outbox, appended);
+            if (hasLimitRisen)
+                Committer.ReleaseHeld();
             if (_shard.HasSyncTimedOut)
                 Committer.FailHeldReplies();
             if (wantsPages || _maintenance.IsDue(appended))

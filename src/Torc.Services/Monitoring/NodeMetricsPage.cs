@@ -105,6 +105,9 @@ internal static class NodeMetricsPage
         to.WriteMetric("torc_conflict_lost_writes_total", MetricType.Counter,
             "Writes of this data center that this node's replicas discarded for a concurrent write in another.",
             host.Parts.Node.Shards.Sum(static shard => shard.KeyStats.Current.LostWrites));
+        to.WriteMetric("torc_local_reads_total", MetricType.Counter,
+            "Quorum reads that this node answered without asking another replica.",
+            host.Parts.Node.Shards.Sum(static shard => shard.KeyStats.Current.LocalReads));
         to.WriteMetric("torc_maxmemory_bytes", MetricType.Gauge, "The maxmemory limit; 0 if there is none.",
             host.Parts.Node.Options.MaxMemoryBytes);
         to.WriteMetric("torc_keys_with_deadline", MetricType.Gauge, "Live keys with a TTL.", totals.KeysWithExpiry);

@@ -33,6 +33,7 @@ internal sealed class LoopNode
     private List<(ushort Node, byte[] Frames)>? _framesAwaitingSync;
     private bool _isDeliveringOwnFrames;
     private readonly Outbox _outbox = new();
+    private readonly Dictionary<Shard, Outbox> _awaitingRevocation = [];
     private readonly List<Request> _requests = [];
     private readonly List<Session> _others = [];
     private ClusterView _view;
@@ -497,11 +498,30 @@ internal sealed class LoopNode
     /// Performs the effects that a turn wrote to the outbox: frames, replies, notifications and, for a shard, disk
     /// reads.
     /// </summary>
+    /// <summary>Holds back a shard's gated output while it has grants to revoke, as a durability gate would.</summary>
+    private void AwaitRevocations(Shard shard)
+    {
+        if (shard.RevealableOffset == long.MaxValue && !_awaitingRevocation.ContainsKey(shard))
+            return;
+        Outbox held = _awaitingRevocation.Remove(shard, out Outbox? earlier) ? earlier : new Outbox();
+        held.AddGated(_outbox);
+        foreach (ushort node in _outbox.GatedNodes)
+            _outbox.WhenDurable(node).Clear();
+        _outbox.Replies.Clear();
+        _outbox.KeyEvents.Clear();
+        if (held.HasGated && held.RequiredLogOffset > shard.RevealableOffset)
+            _awaitingRevocation.Add(shard, held);
+        else
+            _outbox.AddGated(held);
+    }
+
     private void PerformEffects(Shard? shard = null)
     {
         ColdRead[] reads = [.. _outbox.ColdReads];
         foreach (ushort node in _outbox.ImmediateNodes)
             Send(node, _outbox.ImmediateFrames(node));
+        if (shard is not null)
+            AwaitRevocations(shard);
         foreach (ushort node in _outbox.GatedNodes) // Gated frames must wait until the log is synced.
         {
             if (_framesAwaitingSync is null)

@@ -209,5 +209,5 @@ internal sealed class PeerContacts(ShardForPaxos shard)
     private static bool IsAboutOnePartition(PeerMessageKind kind) => kind is PeerMessageKind.Write
         or PeerMessageKind.WriteReply or PeerMessageKind.Read or PeerMessageKind.ReadReply or PeerMessageKind.Promise
         or PeerMessageKind.Proposal or PeerMessageKind.ProposalRefusal or PeerMessageKind.Follow or PeerMessageKind.Edit
-        or PeerMessageKind.LongReply or PeerMessageKind.PauseEnded;
+        or PeerMessageKind.LongReply or PeerMessageKind.PauseEnded or PeerMessageKind.Grant;
 }

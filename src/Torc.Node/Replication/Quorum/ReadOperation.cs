@@ -88,14 +88,16 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     public static bool TryAnswer(ShardForQuorum shard, Request request)
     {
         bool isEnough = Levels.Required(request.ReadLevel, shard.View.Map!.ReplicasPerPartition) == 1;
-        if (!isEnough || shard.View.Map!.IsMoving(request.Partition))
+        ulong granted = 0;
+        if (!(isEnough || shard.HeldGrants.TryGetDigest(request, out granted))
+            || shard.View.Map!.IsMoving(request.Partition))
             return false;
         var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
         var context = new ReadContext(shard.ForHandlers, request, shard.Replies.Begin(request));
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out context.MutableRow, out RecordView record, out _);
         if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;
-        if (request.Owner is QuorumDeletes
+        if (request.Owner is QuorumDeletes || (!isEnough && context.Row.Digest != granted)
             || (request.IsLinearizable && Expirations.HasExpiredData(context.Row, shard.Now.EarliestMs)))
             return false;
         context.EvaluateLiveness();
@@ -109,6 +111,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (ChunkedGetPlan.Read(shard, context, default) is not null)
             return false;
         CountHitOrMiss(shard, request, context.IsLive);
+        if (!isEnough)
+            shard.KeyStats.CountLocalRead();
         shard.Replies.End(request, isReady: shard.MayAnswerReadAtOnce);
         return true;
     }
@@ -377,6 +381,12 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
                 _read.BeginForValue(row);
             else
                 OnRow(row);
+            return;
+        }
+        if (Shard.HeldGrants.TryGetDigest(Request, out ulong granted) && granted == row.Digest && !row.LacksValue)
+        {
+            Shard.KeyStats.CountLocalRead();
+            OnRow(row);
             return;
         }
         if (Request.DirectReadEpoch != 0 && CanSenderConfirm(row))

@@ -543,6 +543,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             _siteRoundTripMs = Math.Clamp(roundTripMs, _siteRoundTripMs, Shard.View.SiteRoundTripMs);
         }
         Ask(operation.Replicas[best], wantsData: false);
+        if (owner is ReadOperation)
+            Shard.HeldGrants.Ask(operation.Replicas[best], operation.Request);
         return true;
     }
 

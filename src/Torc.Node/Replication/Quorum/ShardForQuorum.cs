@@ -8,6 +8,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Eviction;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Hints;
+using Torc.Node.Replication.LocalReads;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Paxos;
@@ -34,6 +35,7 @@ internal sealed class ShardForQuorum(Shard shard) : ShardCore(shard)
 
     // Other components of the shard.
     public KeyAccessTracker Accesses => Shard.Accesses; // idle times and access frequencies of keys
+    public HeldGrants HeldGrants => Shard.HeldGrants; // the digests of peers that need not be asked
     public ChunkedRows Chunks => Shard.Chunks; // large values that are stored in chunks
     public ShardCommits Commits => Shard.Commits; // the commit protocol for transactions
     public ConflictDetector Conflicts => Shard.Conflicts; // finds conflicting writes of different data centers

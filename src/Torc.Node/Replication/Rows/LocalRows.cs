@@ -30,6 +30,7 @@ using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.Feeds.Relay;
+using Torc.Node.Replication.LocalReads;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.TombstoneGc;
 using Torc.Node.Replication.Transactions.Commits;
@@ -61,6 +62,9 @@ internal sealed class LocalRows(
     public required RowObservers Observers { get; init; }
 
     public required ConflictDetector Conflicts { private get; init; }
+
+    /// <summary>Tells the peers that answer reads by themselves when a row is about to change.</summary>
+    public required IssuedGrants Grants { private get; init; }
 
     /// <summary>Tracks the rows of undelivered change feed entries, which are unrelated to the turn's outbox.</summary>
     public required OutboxTracker Outboxes { get; init; }
@@ -689,6 +693,7 @@ internal sealed class LocalRows(
         flushWatermarks.Raise(keyspace, partition, version, store.AppendedOffset);
         if (flushWatermarks.Of(keyspace, partition).Version == before)
             return;
+        Grants.RevokePartition(partition);
         trees.OnFlushWatermarkRaised(keyspace, partition);
         Observers.OnEmptied(keyspace, partition);
         DeadlinePurge.OnEmptied(keyspace, partition);
@@ -699,6 +704,8 @@ internal sealed class LocalRows(
     {
         if (locks.Blocks(key))
             return ApplyOutcome.Stalled;
+        if (Grants.Count > 0)
+            Grants.Revoke(key.Partition, Promises.DbKeyHashOf(key));
         trees.ReadHash(key, current, out RowHashInput before);
         trees.ReadHash(key, row, out RowHashInput after);
         bool isData = IsDataKeyspace(key.Keyspace), isTombstone = IsTombstone(row);

@@ -73,11 +73,15 @@ public sealed class DurabilityGate(GateMode mode, bool repliesMayOvertake, Actio
     private int _heldCount;
     private long _heldBytes;
     private long _safeOffset;
+    private long _revealableOffset = long.MaxValue;
 
     public bool HoldsAny => Volatile.Read(ref _heldCount) > 0;
 
     /// <summary>The size of the replies and frames that are waiting.</summary>
     public long HeldBytes => Interlocked.Read(ref _heldBytes);
+
+    /// <summary>Whether output waits for a revocation and not for the log, so that only a turn can release it.</summary>
+    public bool AwaitsRevocation => Interlocked.Read(ref _revealableOffset) < Interlocked.Read(ref _safeOffset);
 
     public static GateMode ModeFor(StorageOptions storage)
     {
@@ -90,8 +94,16 @@ public sealed class DurabilityGate(GateMode mode, bool repliesMayOvertake, Actio
     public void Advance(long writtenOffset, long durableOffset) =>
         Interlocked.Exchange(ref _safeOffset, mode == GateMode.UntilSynced ? durableOffset : writtenOffset);
 
+    /// <summary>
+    /// Treats the records beyond <see cref="Shard.RevealableOffset"/> as not yet safe. Call it after each turn, under
+    /// the shard's lock. Returns true if the limit has risen, so that held turns may be due.
+    /// </summary>
+    public bool Limit(long revealableOffset) => revealableOffset != _revealableOffset
+        && Interlocked.Exchange(ref _revealableOffset, revealableOffset) < revealableOffset;
+
     /// <summary>Whether the log has been written or synced, as the mode requires, up to the given offset.</summary>
-    public bool IsOpen(long barrier) => mode == GateMode.Open || barrier <= Interlocked.Read(ref _safeOffset);
+    public bool IsOpen(long barrier) => mode == GateMode.Open
+        || (barrier <= Interlocked.Read(ref _safeOffset) && barrier <= Interlocked.Read(ref _revealableOffset));
 
     public GateDecision Decide(Outbox outbox)
     {

@@ -17,23 +17,24 @@ namespace Torc.Node.Replication.Shards;
 /// Keys that a flush has removed from this node's replicas. Compaction frees their space later.
 /// </param>
 /// <param name="LostWrites">Writes that this node's replicas discarded in conflicts between data centers.</param>
+/// <param name="LocalReads">Quorum reads that were answered with a grant, without asking another replica.</param>
 public sealed record KeyCounts(
     long Hits, long Misses, long Expired, long Changes, long Evicted, long ExpiredFields, long ExpiredBySweep,
-    long Flushed, long LostWrites)
+    long Flushed, long LostWrites, long LocalReads)
 {
-    public static readonly KeyCounts None = new(0, 0, 0, 0, 0, 0, 0, 0, 0);
+    public static readonly KeyCounts None = new(0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
 
     public static KeyCounts operator +(KeyCounts left, KeyCounts right) =>
         new(left.Hits + right.Hits, left.Misses + right.Misses, left.Expired + right.Expired,
             left.Changes + right.Changes, left.Evicted + right.Evicted, left.ExpiredFields + right.ExpiredFields,
             left.ExpiredBySweep + right.ExpiredBySweep, left.Flushed + right.Flushed,
-            left.LostWrites + right.LostWrites);
+            left.LostWrites + right.LostWrites, left.LocalReads + right.LocalReads);
 
     public static KeyCounts operator -(KeyCounts left, KeyCounts right) =>
         new(left.Hits - right.Hits, left.Misses - right.Misses, left.Expired - right.Expired,
             left.Changes - right.Changes, left.Evicted - right.Evicted, left.ExpiredFields - right.ExpiredFields,
             left.ExpiredBySweep - right.ExpiredBySweep, left.Flushed - right.Flushed,
-            left.LostWrites - right.LostWrites);
+            left.LostWrites - right.LostWrites, left.LocalReads - right.LocalReads);
 }
 
 /// <summary>
@@ -45,10 +46,12 @@ public sealed class KeyCounters
 {
     private readonly double[] _meanMsToLive = new double[KeyspaceSettings.UserKeyspacesMax];
     private long _hits, _misses, _expired, _changes, _evicted, _expiredFields, _expiredBySweep, _flushed, _lostWrites;
+    private long _localReads;
 
     public KeyCounts Current => new(Volatile.Read(ref _hits), Volatile.Read(ref _misses), Volatile.Read(ref _expired),
         Volatile.Read(ref _changes), Volatile.Read(ref _evicted), Volatile.Read(ref _expiredFields),
-        Volatile.Read(ref _expiredBySweep), Volatile.Read(ref _flushed), Volatile.Read(ref _lostWrites));
+        Volatile.Read(ref _expiredBySweep), Volatile.Read(ref _flushed), Volatile.Read(ref _lostWrites),
+        Volatile.Read(ref _localReads));
 
     /// <summary>Returns the mean TTL of the keys that have one, in milliseconds, or 0 if there are none.</summary>
     public double MeanMsToLive(int keyspace) => Volatile.Read(ref _meanMsToLive[keyspace]);
@@ -89,6 +92,8 @@ public sealed class KeyCounters
     internal void CountFlushed(long keys) => _flushed += keys;
 
     internal void CountLostWrites(int writes) => _lostWrites += writes;
+
+    internal void CountLocalRead() => _localReads++;
 
     internal void CountEviction() => _evicted++;
 

@@ -29,6 +29,7 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                 or (>= PeerMessageKind.TreeRoots and <= PeerMessageKind.TreeNodesReply) => false,
             PeerMessageKind.WriteReply or PeerMessageKind.ReadReply or PeerMessageKind.ProposalRefusal =>
                 shard.Operations.Find(body.ReadUInt64()) is not null,
+            PeerMessageKind.Grant => GrantMessage.IsAboutRow(message.Body),
             PeerMessageKind.Vote => shard.Commits.Coordinates(BatchId.Read(ref body)),
             _ => true,
         };
@@ -57,6 +58,9 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                 break;
             case PeerMessageKind.LongReply:
                 shard.LongReplies.Handle(from, message);
+                break;
+            case PeerMessageKind.Grant:
+                OnGrantMessage(from, message);
                 break;
             case PeerMessageKind.PauseEnded:
                 shard.For.Quorum.StarvedKeys.OnPauseEnded(message);
@@ -91,5 +95,19 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                 _replies.Handle(from, message);
                 break;
         }
+    }
+
+    private void OnGrantMessage(ushort from, in PeerMessage envelope)
+    {
+        if (!shard.View.IsFormed)
+            return;
+        if (envelope.Partition >= shard.ClusterPartitionCount
+            || !GrantMessage.TryRead(envelope.Body, out GrantMessage message, out ReadOnlySpan<byte> key))
+            shard.Emit(new NodeEvent(
+                NodeEventKind.PeerRefused, envelope.Partition, Node: from, Detail: "malformed Grant"));
+        else if (message.Step is GrantStep.Ask or GrantStep.Renew or GrantStep.Confirm)
+            shard.IssuedGrants.Handle(from, envelope, message, key);
+        else
+            shard.HeldGrants.Handle(from, envelope, message);
     }
 }

@@ -35,6 +35,8 @@
 //   3. If the digests differ, it fetches and merges the rows, and repairs stale replicas before it answers.
 //   4. The command's handler (ReadContext) turns the row into the reply.
 //
+// With local reads, HeldGrants may have a peer's digest already, and steps 2 and 3 are skipped if it matches.
+//
 // INCR key (Paxos on one key, with timestamps as ballots; one round trip if this node is one of three replicas):
 //
 //   1. OneRoundOperation promises a new version locally, and runs the handler on the local row, the base.
@@ -79,6 +81,7 @@ using Torc.Node.Replication.Feeds.Relay;
 using Torc.Node.Replication.Hints;
 using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.HotKeys.Detection;
+using Torc.Node.Replication.LocalReads;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Paxos;
@@ -142,6 +145,8 @@ public sealed class Shard
         Expiry = new ShardExpiry(For.Expiry);
         Conflicts = new ConflictDetector(For.ActiveActive);
         FeedRelays = new ShardRelays(For.Feeds);
+        HeldGrants = new HeldGrants(For.LocalReads);
+        IssuedGrants = new IssuedGrants(For.LocalReads);
         Rows = new LocalRows(
             store, FlushWatermarks, Trees, GcWatermarks, _syncState, Promises, ReplacedRequests, AwaitedKeys,
             new ChunkedRows(For.Chunks), Locks, ReplacedWrites)
@@ -149,6 +154,7 @@ public sealed class Shard
             TombstoneLists = Tombstones.Lists,
             DeadlinePurge = Expiry.Purge,
             Conflicts = Conflicts,
+            Grants = IssuedGrants,
             Outboxes = FeedRelays.Outboxes,
             Watched = node.WatchedWrites,
             Observers = new([.. CreateObservers()]),
@@ -281,6 +287,9 @@ public sealed class Shard
         ? Store.DurableOffset
         : Store.WrittenOffset;
 
+    /// <summary>The host passes this to <see cref="DurabilityGate.Limit"/> after each turn.</summary>
+    public long RevealableOffset => IssuedGrants.RevealableOffset;
+
     /// <summary>
     /// <see cref="SafeOffset"/> as reported to peers. It is 0 until the log has safely recorded this start of the
     /// process. Any thread may read it.
@@ -393,6 +402,11 @@ public sealed class Shard
 
     /// <summary>Ranks peers by how much traffic already goes to them, to choose replicas for reads.</summary>
     internal PeerAffinities Affinities { get; } = new();
+
+    /// <summary>The peers' digests with which this shard answers quorum reads by itself.</summary>
+    internal HeldGrants HeldGrants { get; }
+
+    internal IssuedGrants IssuedGrants { get; }
 
     internal KeyGate KeyGate { get; }
 
@@ -700,6 +714,8 @@ public sealed class Shard
         Eviction.OnTick();
         Sampler.OnTick();
         Coalescing.OnTick();
+        HeldGrants.OnTick();
+        IssuedGrants.OnTick();
         Store.Tick(Now);
         SyncTime.OnTick(AwaitedOffset, Now, Options.TickIntervalMs);
         OnStorageProgress();
@@ -763,7 +779,10 @@ public sealed class Shard
     /// Whether the answer to a read may overtake the output that waits for a sync, because every record that the
     /// current input has seen is durable. If replies wait only for a write, it is cheaper to send them together.
     /// </summary>
-    internal bool MayAnswerReadAtOnce => WaitsForSync && IsLogDurableUpTo(Outbox.InputLogOffset);
+    internal bool MayAnswerReadAtOnce => WaitsForSync && MayReveal(Outbox.InputLogOffset);
+
+    /// <summary>Whether the <see cref="DurabilityGate"/> is open for this log offset.</summary>
+    internal bool MayReveal(long offset) => IsLogDurableUpTo(offset) && offset <= RevealableOffset;
 
     /// <summary>
     /// Whether the log survives a power loss up to this offset. Only <c>everysec</c> has to wait: with <c>always</c>
@@ -1037,6 +1056,8 @@ public sealed class Shard
         Rows.SkipsTombstones = !IsPersistent && map is { ReplicasPerPartition: 1, Nodes.Count: 1 };
         Rows.MayFlagFieldExpiries = map.Level >= ClusterLevel.FieldExpiryFlags;
         Rows.Observers.OnMap(map);
+        HeldGrants.OnMapChanged();
+        IssuedGrants.OnMap(map);
         if (!isFirst)
             DivertedWrites.OnMapChanged(previous!, map); // before the operations, which may retry
         _mapChange.Apply(isFirst ? null : previous, map);

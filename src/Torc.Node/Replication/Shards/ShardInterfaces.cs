@@ -6,6 +6,7 @@ using Torc.Node.Replication.Expiry;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Hints;
 using Torc.Node.Replication.HotKeys;
+using Torc.Node.Replication.LocalReads;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Queues;
 using Torc.Node.Replication.Quorum;
@@ -38,6 +39,7 @@ internal sealed class ShardInterfaces(Shard shard)
     public ShardForHomes Homes { get; } = new(shard); // running transactions on contended keys at one shard
     public ShardForHotKeys HotKeys { get; } = new(shard);
     public ShardForLegacyCommits LegacyCommits { get; } = new(shard); // the older commit protocol
+    public ShardForLocalReads LocalReads { get; } = new(shard); // quorum reads that ask no other replica
     public ShardForPaxos Paxos { get; } = new(shard);
     public ShardForQueues Queues { get; } = new(shard); // requests that wait for a key
     public ShardForQuorum Quorum { get; } = new(shard);

@@ -24,6 +24,9 @@ public class DefectTests
     private static readonly Dictionary<Defect, (int[] Invariants, int FirstSeed)> Expected = new()
     {
         [Defect.ReplyBeforeSync] = ([1], 1),
+        [Defect.RevokedGrantKept] = ([5], 1),
+        [Defect.LeaseOutlastsWait] = ([5], 1),
+        [Defect.RevocationNotAwaited] = ([5], 1),
         [Defect.ReplyBeforeWrite] = ([1], 1),
         [Defect.LyingDisk] = ([1], 1),
         [Defect.WipeUnnoticed] = ([1], 26),

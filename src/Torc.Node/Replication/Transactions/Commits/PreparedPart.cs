@@ -162,8 +162,11 @@ internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare
             bool counts = vote == KeyVote.Prepared
                 && JointRules.CountsTowardQuorum(shard.View.Map!, key.Partition, shard.View.Self, shard.IsInSync(key.Partition));
             _votes[_validated] = vote == KeyVote.Prepared && !counts ? KeyVote.NotInSync : vote;
-            if (vote == KeyVote.Prepared && HoldsLocks)
-                shard.Locks.Add(key, this);
+            if (vote != KeyVote.Prepared || !HoldsLocks)
+                continue;
+            shard.Locks.Add(key, this);
+            if (key.IsWrite) // clients are answered before the row is stored
+                shard.IssuedGrants.Revoke(key.Partition, key.DbKeyHash);
         }
         return true;
     }

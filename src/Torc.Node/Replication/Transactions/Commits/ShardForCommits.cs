@@ -4,6 +4,7 @@ using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Eviction;
+using Torc.Node.Replication.LocalReads;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Paxos.OneRound;
 using Torc.Node.Replication.Queues;
@@ -25,6 +26,7 @@ internal sealed class ShardForCommits(Shard shard) : ShardCore(shard)
     public KeyLocks Locks => Shard.Locks; // the keys locked by prepared write batches
 
     // Other components of the shard.
+    public IssuedGrants IssuedGrants => Shard.IssuedGrants; // the keys that peers read without asking this replica
     public KeyAccessTracker Accesses => Shard.Accesses; // tracks key accesses, for idle times and eviction
     public ChunkedRows Chunks => Shard.Chunks; // large values that are stored in pieces
     public KeyGate KeyGate => Shard.KeyGate; // runs the operations on one key one at a time
