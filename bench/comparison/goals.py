@@ -34,13 +34,20 @@ STRING_LOADS = ("SET -P 16", "GET -P 16", "SET -P 64", "GET -P 64")
 GOALS = {
     "deployed": {
         "bullmq 3x1": [Goal("rate", 0.35, 0.7)],
-        "bullmq 3x4": [Goal("rate", 0.25, 0.7)],
+        "bullmq 3x4": [Goal("rate", 0.5, 0.8)],
         "bullmq-dev dev": [Goal("rate", 0.7, 1)],
         **{f"bullmq-tagged {six}": [Goal("rate", 0.25, 0.6)] for six in ("6x1", "6x4")},
-        **{f"bullmq {six}": [Goal("rate", 0.08, 0.25)] for six in ("6x1", "6x4")},
+        "bullmq 6x1": [Goal("rate", 0.08, 0.25)],
+        "bullmq 6x4": [Goal("rate", 0.25, 0.5)],
+        "get 3x4": [Goal("rate", 0.6, 0.8)],
+        "get-local 3x4": [Goal("rate", 1, 1.5)],
+        "multi 3x4": [Goal("rate", 0.5, 0.8)],
         "lpush 3x4": [Goal("rate", 0.25, 0.4)],
-        **{f"{load} 3x4": [Goal("rate", 0.33, 0.5)] for load in ("limiter", "limiter-one-key")},
-        **{f"{load} 3x4": [Goal("rate", 0.4, 0.7)] for load in ("set", "incr")}},
+        "limiter-one-key 3x4": [Goal("rate", 0.33, 0.5)],
+        "limiter 3x4": [Goal("rate", 0.6, 0.8)],
+        "limiter 6x4": [Goal("rate", 0.25, 0.4)],
+        **{f"{load} 3x4": [Goal("rate", 0.65, 1)] for load in ("set", "incr")},
+        **{f"{load} 6x4": [Goal("rate", 0.33, 0.5)] for load in ("set", "incr")}},
     "feed": {
         "uncovered": [Goal("rate", 0.97, 1)], "covered": [Goal("rate", 0.3, 0.7)],
         "half rate": [Goal("p99_ms", 250, 20)]},  # in milliseconds, not a ratio

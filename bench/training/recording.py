@@ -97,6 +97,10 @@ def record(recorder: Recorder) -> None:
     with recorder.cluster(3, "--durability=always", "--shards=4") as cluster:
         workloads.strings(cluster.ports, seconds=1)
         workloads.applications(cluster.ports, seconds=0.5)
+        workloads.unpipelined(cluster.ports, seconds=1)
+        workloads.local_reads(cluster.ports, seconds=2)
+    with recorder.cluster(5, "--durability=always", "--shards=4") as cluster:
+        workloads.unpipelined(cluster.ports, seconds=1.5)
 
 
 def main() -> None:

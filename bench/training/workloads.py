@@ -12,6 +12,7 @@ from dataclasses import replace
 from comparison import bulk, contenders, larges, loads, searches, statements, units
 from comparison import strings as string_loads
 from comparison.applications import catalog, clients
+from comparison.deployed import catalog as deployed_catalog
 from comparison.paged import catalog as paged_catalog
 from comparison.paged import clients as paged_clients
 from comparison.processes import Trouble
@@ -83,6 +84,18 @@ def strings(ports: list[int], seconds: float) -> None:
 def applications(ports: list[int], seconds: float) -> None:
     for load in catalog.CLUSTER_LOADS:
         apply(replace(load, fills=False) if isinstance(load, catalog.Commands) else load, ports, seconds)
+
+
+def unpipelined(ports: list[int], seconds: float) -> None:
+    """Lone commands take other routes than pipelines, especially on a node that is not their key's replica."""
+    for load in deployed_catalog.CLUSTER_LOADS:
+        if load.commands and not load.has_local_reads:
+            apply(replace(load.commands, numbers=KEYS // 4), ports, seconds)
+
+
+def local_reads(ports: list[int], seconds: float) -> None:
+    searches.Client(ports[0]).call("TORC.CLUSTER", "DATABASE", "0", "LOCAL-READS", "on")
+    apply(replace(deployed_catalog.GET_AND_SET, numbers=KEYS // 20, write_share=0.01), ports, seconds)
 
 
 def data_types(ports: list[int]) -> None:

@@ -36,6 +36,7 @@ class Load:
     commands: Commands | None = None
     writes: bool = True
     is_tagged: bool = False
+    has_local_reads: bool = False
 
 
 def unpipelined(command: str, pattern: str) -> Commands:
@@ -64,11 +65,17 @@ MULTI_TAGGED = replace(MULTI, commands=("MULTI", f"SET {{<n>}}a {VALUE}", f"SET 
                        pattern=QUEUED_TWICE + r"\+OK\r\n" * 2)
 MULTI_UNTAGGED = replace(MULTI_TAGGED, commands=("MULTI", SET, SET, "EXEC"), has_one_number=False)
 
-# The limiter on many keys comes last, because its keys expire a minute later, which would disturb the next load.
-CLUSTER_LOADS = (
+READ_LOADS = (
     Load("get", "`GET`", GET, writes=False),
     Load("reads-99", "99% `GET`, 1% `SET`", replace(GET_AND_SET, write_share=0.01), writes=False),
     Load("reads-90", "90% `GET`, 10% `SET`", replace(GET_AND_SET, write_share=0.1), writes=False),
+)
+
+# The limiter on many keys comes last, because its keys expire a minute later, which would disturb the next load.
+CLUSTER_LOADS = (
+    *READ_LOADS,
+    *(replace(load, name=f"{load.name}-local", title=f"{load.title}, local reads", has_local_reads=True)
+      for load in READ_LOADS),
     Load("get-beside-writers", "`GET` by 3 clients beside 24 writers", replace(GET_AND_SET, clients=27, writers=24),
          writes=False),
     Load("set", "`SET`", unpipelined(SET, r"\+OK\r\n")),

@@ -10,8 +10,9 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import groupby
 
+from comparison import searches
 from comparison.applications import clients, scenario
-from comparison.applications.catalog import Commands
+from comparison.applications.catalog import MANY_KEYS, Commands
 from comparison.contenders import Redis
 from comparison.contests import Settings, tell
 from comparison.deployed import placement
@@ -22,6 +23,7 @@ from comparison.deployed.servers import Deployment
 from comparison.processes import Trouble
 
 WARM_UP_STEP_S = 1.5
+GRANTS_SETTLE_S = 15
 
 
 @dataclass
@@ -55,6 +57,7 @@ def measure(load: Load, deployments: list[Deployment], tags: int, warm_up_max_s:
                       else partial(queue_sides, stack.enter_context(closing(clients.JobRunner())), load, tags))
         for deployment in deployments:
             with deployment.turn():
+                deployment.set_local_reads(load.has_local_reads)
                 for side in open_sides(deployment):
                     sides.append(side)
                     with failing(load, side.series):
@@ -109,12 +112,22 @@ def warm_up(load: Load, side: Side, seconds_max: float) -> None:
         side.run(scenario.REDIS_WARM_UP_S if load.commands else min(seconds_max, scenario.BULLMQ_WARM_UP_S))
         return
     began = time.monotonic()
+    if load.has_local_reads:
+        acquire_grants(side)
     is_warm = False
     while not is_warm and time.monotonic() - began < seconds_max:
         before = server.compiler_seconds(), server.processor_seconds()
         side.run(WARM_UP_STEP_S)
         is_warm = server.is_warm_since(*before)
     tell(f"{load.name}: the warm-up of {server.name} took {time.monotonic() - began:.0f} s")
+
+
+def acquire_grants(side: Side) -> None:
+    """Reads every key on every node, and then lets the load's writes revoke their share of the grants."""
+    for port in side.deployment.ports:
+        with closing(searches.Client(port)) as client:
+            client.write(searches.encoded(["GET", f"key:{number:012d}"]) for number in range(MANY_KEYS))
+    side.run(GRANTS_SETTLE_S)
 
 
 def take_sample(side: Side, seconds: float) -> Sample:

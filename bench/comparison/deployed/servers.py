@@ -8,9 +8,10 @@ import os
 import signal
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 
+from comparison import searches
 from comparison.contenders import Contender, Redis, Torc, torc_command
 from comparison.contests import Settings
 from comparison.deployed.catalog import CONFIGURATIONS, DEV, REDIS
@@ -31,6 +32,7 @@ class Deployment:
     server: Contender
     ports: list[int]
     proxy: DelayProxy | None = None
+    has_local_reads: bool = False
 
     @property
     def name(self) -> str:
@@ -49,6 +51,13 @@ class Deployment:
             yield
         finally:
             self.send_signal(signal.SIGSTOP)
+
+    def set_local_reads(self, is_on: bool) -> None:
+        if self.name in CONFIGURATIONS and is_on != self.has_local_reads:
+            with closing(searches.Client(self.ports[0])) as client:
+                client.call("TORC.CLUSTER", "DATABASE", "0", "LOCAL-READS", "on" if is_on else "off")
+            self.has_local_reads = is_on
+            time.sleep(SETTLE_S)
 
     def send_signal(self, number: int) -> None:
         for node in self.server.processes:

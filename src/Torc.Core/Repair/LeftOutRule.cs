@@ -30,6 +30,10 @@ public static class LeftOutRule
         map.Level >= ClusterLevel.MajorityWatermarks
         && ReplicasAmong(map, partition, leftOut).Count <= Levels.LeftOutByQuorum(map.ReplicasOf(partition).Length);
 
+    /// <summary>Whether leaving out these nodes weakens no guarantee.</summary>
+    public static bool IsSafe(ClusterMap map, int partition, ReadOnlySpan<ushort> leftOut) =>
+        KeepsPromisedWrites(map, partition, leftOut) && KeepsSitesAvailable(map, partition, leftOut);
+
     /// <summary>
     /// Whether every write that was acknowledged at its database's consistency level also exists outside the nodes that
     /// are left out, on a replica or in a hint. The agreement waits for those hints.
@@ -38,6 +42,19 @@ public static class LeftOutRule
         !WriteCoverage.MayMissWrites(
             map, partition, ReplicasAmong(map, partition, leftOut),
             leftOut.ToArray().Select(node => map.NodeOf(node)!));
+
+    /// <summary>
+    /// Whether each data center of an active-active database has a local quorum without these nodes. Otherwise it would
+    /// stop when one of them learns of the watermark, and could not resume while it is cut off.
+    /// </summary>
+    private static bool KeepsSitesAvailable(ClusterMap map, int partition, ReadOnlySpan<ushort> leftOut)
+    {
+        ushort[] replicas = map.ReplicasOf(partition).ToArray();
+        ReplicaSet absent = ReplicasAmong(map, partition, leftOut);
+        ReplicaSet remaining = ReplicaSet.FirstN(replicas.Length).Except(absent);
+        return !map.HasActiveActive || replicas.Where((_, index) => absent.Contains(index))
+            .All(node => LevelRules.Of(map, ConsistencyLevel.LocalQuorum, partition, node).IsMetBy(remaining));
+    }
 
     private static ReplicaSet ReplicasAmong(ClusterMap map, int partition, ReadOnlySpan<ushort> nodes)
     {

@@ -135,6 +135,6 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
         // node, each of those writes is also on its coordinator.
         if (map.Level < ClusterLevel.WatermarksWithoutAbsentNodes && (!evicts || leftOut.Length > 1))
             return false;
-        return policy == AbsentNodePolicy.Skip || LeftOutRule.KeepsPromisedWrites(map, partition, leftOut);
+        return policy == AbsentNodePolicy.Skip || LeftOutRule.IsSafe(map, partition, leftOut);
     }
 }

@@ -221,9 +221,9 @@ public class ClusterChangeTests
     [InlineData("WEIGHT 0 99999999", "-ERR The weight must be from 1 to 10000, but is 99999999.")]
     [InlineData("WEIGHT 0 0", "-ERR The weight must be from 1 to 10000, but is 0.")]
     [InlineData("KEYSPACE 0 READ ONE READ TWO", "-ERR READ is given twice; expected DATABASE db [READ level] [WRITE level] "
-        + "[PIPELINE-ORDER order] [SLOPPY-QUORUM on|off]")]
+        + "[PIPELINE-ORDER order] [SLOPPY-QUORUM on|off] [LOCAL-READS on|off]")]
     [InlineData("KEYSPACE 0 WRITE ONE WRITE ONE", "-ERR WRITE is given twice; expected DATABASE db [READ level] [WRITE level] "
-        + "[PIPELINE-ORDER order] [SLOPPY-QUORUM on|off]")]
+        + "[PIPELINE-ORDER order] [SLOPPY-QUORUM on|off] [LOCAL-READS on|off]")]
     public void Invalid_arguments_are_refused_before_anything_is_decided(string arguments, string refusal)
     {
         _cluster[0].Call(["TORC.CLUSTER", .. arguments.Split(' ')]).ShouldBe(refusal);
