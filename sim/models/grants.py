@@ -59,8 +59,9 @@ class GrantHistory:
         return rule is not self.without
 
     def has_stale_read(self) -> bool:
-        steps = {self.elapse: 12, self.deliver: 30, self.lose: 4, self.ask: 8, self.renew: 8, self.write: 1,
-                 self.lock: 1, self.adopt_map: 1, self.restart_grantor: 1, self.restart_holder: 1}
+        steps: dict[Callable[[], None], int] = {
+            self.elapse: 12, self.deliver: 30, self.lose: 4, self.ask: 8, self.renew: 8, self.write: 1,
+            self.lock: 1, self.adopt_map: 1, self.restart_grantor: 1, self.restart_holder: 1}
         for step in self.random.choices(list(steps), list(steps.values()), k=STEPS):
             step()
             self.is_acknowledged |= (self.is_changed or self.is_locked or self.has_new_map) and self.may_reveal()

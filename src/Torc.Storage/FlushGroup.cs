@@ -59,7 +59,7 @@ public sealed class FlushGroup
     /// <summary>Whether a sync of the journal is counted for another group.</summary>
     internal bool HasBorrowedSync { get; private set; }
 
-    /// <summary>The durable offset is not recorded, because the journal itself restores a lost end of the log.</summary>
+    /// <summary>The durable offset is not recorded, because the journal restores a lost end of the log.</summary>
     internal void OnJournaled(bool isFirst)
     {
         IsJournaled = true;

@@ -242,10 +242,12 @@ public sealed record RunSettings
         [.. Enumerable.Range(0, Nodes).Select(SimulatedMachine.AddressOf)],
         OmitsPartitions ? null : Partitions,
         Replicas,
-        [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id => new KeyspaceSettings((byte)id, ReadLevel, WriteLevel, Sloppy, PolicyOf(id))
-        {
-            LocalReads = HasLocalReads ? LocalReadsState.On : LocalReadsState.Off,
-        })]);
+        [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(KeyspaceOf)]);
+
+    private KeyspaceSettings KeyspaceOf(int id) => new((byte)id, ReadLevel, WriteLevel, Sloppy, PolicyOf(id))
+    {
+        LocalReads = HasLocalReads ? LocalReadsState.On : LocalReadsState.Off,
+    };
 
     private KeyspacePolicy PolicyOf(int keyspace) => (HasPolicies, keyspace) switch
     {

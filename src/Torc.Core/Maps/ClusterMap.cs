@@ -242,8 +242,8 @@ public sealed class ClusterMap
     public bool IsFenced(byte storageId) => storageId < KeyspaceSettings.UserKeyspacesMax && (_fencedMask >> storageId & 1) != 0;
 
     /// <summary>Whether local reads are on and in effect for the database with a storage number.</summary>
-    public bool HasLocalReadsAt(byte storageId) =>
-        storageId < KeyspaceSettings.UserKeyspacesMax && (_localReadsMask >> storageId & 1) != 0 && DataCenterCount == 1;
+    public bool HasLocalReadsAt(byte storageId) => storageId < KeyspaceSettings.UserKeyspacesMax
+        && (_localReadsMask >> storageId & 1) != 0 && DataCenterCount == 1;
 
     public bool HasHadLocalReads => Keyspaces.Any(static keyspace => keyspace.LocalReads != LocalReadsState.Off);
 

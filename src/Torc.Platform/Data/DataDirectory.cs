@@ -23,7 +23,7 @@ public sealed record DataDirectoryOptions(string FirstNodes, ushort ShardCount, 
 /// </summary>
 public sealed class DataDirectory : IDisposable
 {
-    /// <summary>Every log syncs its own file when the journal is full, so this bounds the size of those syncs.</summary>
+    /// <summary>Every log syncs its own file when the journal is full, so this bounds those syncs.</summary>
     private const int JournalBytes = 2 << 20;
 
     private readonly DirectoryLock _lock;

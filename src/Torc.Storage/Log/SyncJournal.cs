@@ -37,7 +37,7 @@ public sealed class SyncJournal : IDisposable
     private const uint Format = 1;
     private const int HeaderBytes = 20, SaltOffset = 12, FirstEntryOffset = 4096, EntryHeaderBytes = 28;
 
-    /// <summary>The last eighth of the file is a reserve, so that the groups of one round rarely find no room.</summary>
+    /// <summary>The last eighth of the file is a reserve, so that a round rarely runs out of room.</summary>
     private const int ReserveDivisor = 8;
 
     private readonly IDiskFile _file;

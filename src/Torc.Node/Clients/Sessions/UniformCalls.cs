@@ -20,8 +20,8 @@ internal sealed class UniformCalls
     private const int BulkCallsMin = 8;
 
     /// <summary>
-    /// The same for updates of one replicated key. They cannot overlap anyway, and in the ordered pipeline they share one round
-    /// trip.
+    /// The same for updates of one replicated key. They cannot overlap anyway, and in the ordered pipeline they share
+    /// one round trip.
     /// </summary>
     private const int OneKeyBulkCallsMin = 128;
 

@@ -34,13 +34,17 @@ public readonly record struct GrantMessage(GrantStep Step, ulong Holder, ulong L
     /// <summary>The hash of the database and the key.</summary>
     public ulong KeyHash { get; init; }
 
-    /// <summary>The digest of the grantor's row.</summary>
+    /// <summary>The digest of the grantor's row, after <see cref="Scramble"/>.</summary>
     public ulong Digest { get; init; }
 
     public byte Keyspace { get; init; }
 
     /// <summary>Whether a message asks for a row's digest or has one, as the messages of a read do.</summary>
-    public static bool IsAboutRow(ReadOnlySpan<byte> body) => body is [(byte)GrantStep.Ask or (byte)GrantStep.Granted, ..];
+    public static bool IsAboutRow(ReadOnlySpan<byte> body) =>
+        body is [(byte)GrantStep.Ask or (byte)GrantStep.Granted, ..];
+
+    /// <summary>Ties a digest to its key, in case another key has the same hash. A second call undoes it.</summary>
+    public static ulong Scramble(ulong digest, ReadOnlySpan<byte> key) => digest ^ Crc32C.Compute(key);
 
     public static bool TryRead(ReadOnlySpan<byte> body, out GrantMessage message, out ReadOnlySpan<byte> key)
     {

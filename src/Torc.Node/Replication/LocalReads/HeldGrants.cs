@@ -34,7 +34,7 @@ internal sealed class HeldGrants(ShardForLocalReads shard)
             || grant.Generation != grant.Lease.Generation || NowMicros >= grant.Lease.EndMicros || !NeedsOnePeer(read))
             return false;
         grant.Lease.UsedMicros = NowMicros;
-        digest = grant.Digest;
+        digest = GrantMessage.Scramble(grant.Digest, read.Key);
         return true;
     }
 
@@ -42,7 +42,7 @@ internal sealed class HeldGrants(ShardForLocalReads shard)
     public void Ask(ushort peer, Request read)
     {
         if (!shard.View.Map!.HasLocalReadsAt(read.Keyspace) || !NeedsOnePeer(read)
-            || !shard.Options.LocalReads.IsClockReliable)
+            || !shard.SupportsGrants || !shard.Options.LocalReads.IsClockReliable)
             return;
         var request = new GrantMessage(GrantStep.Ask, shard.RunId)
         {

@@ -57,7 +57,14 @@ internal sealed class IssuedGrants(ShardForLocalReads shard)
     }
 
     /// <summary>Revokes the grants of every shard that has had one in the partition.</summary>
-    public void RevokePartition(ushort partition) => _leasesByPartition.GetValueOrDefault(partition)?.ForEach(RevokeAll);
+    public void RevokePartition(ushort partition) =>
+        _leasesByPartition.GetValueOrDefault(partition)?.ForEach(RevokeAll);
+
+    public void OnFlushed(byte keyspace, ushort partition)
+    {
+        if (Count > 0 && shard.View.Map!.HasLocalReadsAt(keyspace))
+            RevokePartition(partition);
+    }
 
     /// <summary>Call it for every map, including the first. A new map may have other quorums.</summary>
     public void OnMap(ClusterMap map)
@@ -136,16 +143,16 @@ internal sealed class IssuedGrants(ShardForLocalReads shard)
         Extend(lease, request with { Step = GrantStep.Granted, KeyHash = dbKeyHash, Digest = digest }, key.Partition);
     }
 
-    /// <summary>Every quorum must have the holder or this replica, and the gate must be able to hold output.</summary>
+    /// <summary>Every quorum must have the holder or this replica.</summary>
     private bool MayGrant(ushort holder, in RecordKey key)
     {
         ClusterMap map = shard.View.Map!;
-        return map.HasLocalReadsAt(key.Keyspace) && shard.IsPersistent && !map.IsMoving(key.Partition)
+        return map.HasLocalReadsAt(key.Keyspace) && shard.SupportsGrants && !map.IsMoving(key.Partition)
             && map.ReplicasOf(key.Partition).Length <= ReplicasMax && map.IsReplica(key.Partition, holder)
             && shard.IsReplicaOf(key.Partition) && shard.IsInSync(key.Partition);
     }
 
-    /// <summary>Returns false unless a quorum read would get the digest at once, and the row seems to be stable.</summary>
+    /// <summary>Returns false unless a quorum read would get the digest at once, and the row seems stable.</summary>
     private bool TryGetStableDigest(in RecordKey key, out ulong digest)
     {
         digest = 0;
@@ -155,7 +162,7 @@ internal sealed class IssuedGrants(ShardForLocalReads shard)
         if (found is not (FindOutcome.Found or FindOutcome.NotFound) || !shard.MayReveal(shard.Outbox.InputLogOffset)
             || row.MaxVersion.WallMs > shard.Now.WallMs - shard.Options.LocalReads.UnchangedMsMin)
             return false;
-        digest = row.Digest;
+        digest = GrantMessage.Scramble(row.Digest, key.Key);
         return true;
     }
 
@@ -212,7 +219,7 @@ internal sealed class IssuedGrants(ShardForLocalReads shard)
     private readonly record struct Revocation(
         ulong Sequence, long RevealableOffset, long SentMicros, long LeaseEndMicros);
 
-    /// <summary>The grants of one shard of a peer. Any partition that both shards have addresses their messages.</summary>
+    /// <summary>The grants of one shard of a peer. Any partition of both shards addresses their messages.</summary>
     private sealed class Lease(ushort node, ulong holder, ulong id, ushort partition)
     {
         public ushort Node => node;

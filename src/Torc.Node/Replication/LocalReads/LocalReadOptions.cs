@@ -6,7 +6,7 @@ public sealed record LocalReadOptions
     /// <summary>How long a holder may use its grants after it has asked for a renewal.</summary>
     public const int LeaseMs = 150;
 
-    /// <summary>How long a grantor assumes that a lease lasts. The excess allows each clock's rate an 8% error.</summary>
+    /// <summary>How long a grantor assumes that a lease lasts. The excess allows each clock an 8% error.</summary>
     public const int LeaseWaitMs = 180;
 
     /// <summary>Either side forgets a lease and its grants after this long without a message from the other.</summary>

@@ -693,7 +693,7 @@ internal sealed class LocalRows(
         flushWatermarks.Raise(keyspace, partition, version, store.AppendedOffset);
         if (flushWatermarks.Of(keyspace, partition).Version == before)
             return;
-        Grants.RevokePartition(partition);
+        Grants.OnFlushed(keyspace, partition);
         trees.OnFlushWatermarkRaised(keyspace, partition);
         Observers.OnEmptied(keyspace, partition);
         DeadlinePurge.OnEmptied(keyspace, partition);

@@ -80,7 +80,7 @@ public sealed class DurabilityGate(GateMode mode, bool repliesMayOvertake, Actio
     /// <summary>The size of the replies and frames that are waiting.</summary>
     public long HeldBytes => Interlocked.Read(ref _heldBytes);
 
-    /// <summary>Whether output waits for a revocation and not for the log, so that only a turn can release it.</summary>
+    /// <summary>Whether output waits for a revocation and not for the log, so only a turn can release it.</summary>
     public bool AwaitsRevocation => Interlocked.Read(ref _revealableOffset) < Interlocked.Read(ref _safeOffset);
 
     public static GateMode ModeFor(StorageOptions storage)

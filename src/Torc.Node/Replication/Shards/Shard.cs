@@ -826,9 +826,14 @@ public sealed class Shard
             return;
         _syncState.SetInSync(partition, isInSync);
         if (!isInSync)
+        {
             Tombstones.OnOutOfSync(partition);
+            IssuedGrants.RevokePartition(partition);
+        }
         else if (View.Map?.IsReplica(partition, View.Self) == true)
+        {
             ReplacedRequests.OnCaughtUp(Clock.Latest, Options.ClockSkewMsMax);
+        }
         Emit(new NodeEvent(isInSync ? NodeEventKind.PartitionComplete : NodeEventKind.PartitionIncomplete, partition));
     }
 

@@ -160,7 +160,7 @@ public sealed class LocalReadRaceTests
     [Fact]
     public void The_tables_are_bounded_and_are_emptied_when_the_reads_stop()
     {
-        Start(options: new LocalReadOptions { GrantsMax = 10 });
+        Start(options: new NodeOptions { LocalReads = new() { GrantsMax = 10 } });
 
         for (int key = 0; key < 500; key++)
         {
@@ -175,9 +175,37 @@ public sealed class LocalReadRaceTests
     }
 
     [Fact]
-    public void A_node_whose_clock_stops_during_a_suspend_holds_no_grants()
+    public void A_grantor_that_may_have_lost_writes_revokes_its_grants()
     {
-        Start(options: new LocalReadOptions { IsClockReliable = false });
+        Start();
+        LoopNode grantor = _cluster[Grantor];
+
+        grantor.ShardTurn(grantor.ShardOf("k"), shard => shard.SetInSync((ushort)grantor.PartitionOf("k"), false));
+        Loop.Run();
+
+        _cluster.Ask(Holder, "GET k").ShouldBe(Old);
+        LocalReads.ShouldBe(0);
+    }
+
+    [Fact]
+    public void A_flush_of_another_database_keeps_the_grants()
+    {
+        Start();
+
+        _cluster.Await(1, _cluster[1].CallPipelined("SELECT 1", "SET k v", "FLUSHDB")).ShouldNotContain("-");
+
+        _cluster.Ask(Holder, "GET k").ShouldBe(Old);
+        LocalReads.ShouldBe(1);
+    }
+
+    [Theory]
+    [InlineData(false, "noeviction")]
+    [InlineData(true, "allkeys-lfu")]
+    public void There_are_no_grants_without_a_reliable_clock_or_in_a_cache(bool isReliable, string policy)
+    {
+        EvictionPolicy eviction = EvictionPolicy.All.Single(each => each.Name == policy);
+
+        Start(options: new NodeOptions { LocalReads = new() { IsClockReliable = isReliable }, Eviction = eviction });
 
         Grants().ShouldBe((0, 0));
     }
@@ -190,11 +218,11 @@ public sealed class LocalReadRaceTests
         new IndexedCluster(3, dataCenters: dataCenters, levelMax: level)
             .Ask(0, $"TORC.CLUSTER DATABASE 0 LOCAL-READS {value}").ShouldStartWith(error);
 
-    private void Start(string write = "SET k old", LocalReadOptions? options = null)
+    private void Start(string write = "SET k old", NodeOptions? options = null)
     {
         _cluster = new IndexedCluster(
             3, storage: new StorageOptions { SegmentBytes = 1 << 18, Durability = Durability.Always },
-            options: new NodeOptions { LocalReads = options ?? new() });
+            options: options);
         Change("on");
         Loop.Elapse(int.CreateChecked(Loop.Options.UpdateLifetimeMs));
         _cluster.Ask(1, write).ShouldBe("+OK");
