@@ -30,6 +30,9 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
     private const int WritingCacheDivisor = 4;
     private const int CommandBudgetDivisor = 4;
 
+    /// <summary>Half of the budget is freed for a row that is waiting to be loaded.</summary>
+    private const int WaitingLoadDivisor = 2;
+
     /// <summary>
     /// Sorting a hash or set for paging copies it, so no further sort starts while those in progress exceed the budget
     /// divided by this number.
@@ -85,7 +88,8 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
     public bool TryReserve(long bytes, bool hasWaited)
     {
         bool fits = UsedBytes + bytes <= BytesMax;
-        if (!fits && shard.IsPersistent && (_reservedBytes > 0 || !hasWaited))
+        bool mayFreeMore = _releases.Count > 0 || UsedBytes > BytesMax / WaitingLoadDivisor;
+        if (!fits && shard.IsPersistent && (_reservedBytes > 0 || (mayFreeMore && !hasWaited)))
         {
             _loadWaitsUntilMicros = shard.Deadline(2 * shard.Options.TickIntervalMs);
             return false;
@@ -150,7 +154,7 @@ internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
         _edits = paging.Cache.Edits;
         bool isLoadWaiting = shard.Now.MonotonicMicros < _loadWaitsUntilMicros;
         int evictingDivisor = _editSurplus > 0 ? WritingCacheDivisor : 2;
-        long target = budget - (budget / (isLoadWaiting ? 2 : IsEvicting ? evictingDivisor : CacheDivisor));
+        long target = budget - (budget / (isLoadWaiting ? WaitingLoadDivisor : IsEvicting ? evictingDivisor : CacheDivisor));
         IsReleasingRows = UsedBytes > target;
         if (!IsReleasingRows || shard.View.Map is null)
             return;

@@ -143,6 +143,21 @@ public sealed class CommandMemoryTests
         memory.KeptBytes(cluster.Now.MonotonicMicros).ShouldBe(0);
     }
 
+    [Fact]
+    public void A_string_that_exceeds_the_budget_is_loaded_without_waiting_for_room()
+    {
+        LoopCluster cluster = PagedCluster.Of(nodes: 1);
+        for (int part = 0; part < 20; part++)
+            cluster.Ask(0, "APPEND", "k", new string((char)('a' + part), 10_000)).ShouldNotStartWith("-");
+        cluster.Crash(0, new Torc.Base.SeededRandom(1));
+        cluster.RowOf(0, "k")!.IsLoaded.ShouldBeFalse();
+        long beganMs = cluster.WallMs;
+
+        cluster.Ask(0, "GETDEL", "k").ShouldStartWith("$200000 aaa");
+
+        (cluster.WallMs - beganMs).ShouldBeLessThanOrEqualTo(5 * cluster.Options.TickIntervalMs);
+    }
+
     private static TransactionMemory WithoutRoom(LoopCluster cluster)
     {
         TransactionMemory memory = cluster[0].Node.TransactionMemory;
