@@ -39,8 +39,7 @@ internal static class Provocation
         Defect.SupersededWriteCounts => StaleCoordinators(drawn),
         Defect.WeakReads or Defect.DigestAlwaysMatches => StrictQuorums(drawn, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.Pause),
         Defect.RevokedGrantKept or Defect.LeaseOutlastsWait or Defect.RevocationNotAwaited => LocalReadRuns.Into(
-            ReadHeavy(StrictQuorums(drawn, FaultKind.CutOneWay, FaultKind.Isolate, FaultKind.SlowLink), "p", 300),
-            seed: 1),
+            MostlyReads(StrictQuorums(drawn, FaultKind.CutOneWay, FaultKind.Isolate, FaultKind.SlowLink)), seed: 1),
         Defect.HintCountsInStrictQuorum => Hints(drawn, FaultKind.Isolate, FaultKind.Kill),
         // With two replicas, of which one is down, a write is stored only on its coordinator and as a hint.
         Defect.HintDroppedBeforeAck => Hints(drawn, FaultKind.Kill, FaultKind.Kill, FaultKind.Isolate, FaultKind.Wipe) with { Replicas = 2, Sloppy = true },
@@ -186,6 +185,24 @@ internal static class Provocation
     };
 
     /// <summary>Writes are rare, so that several reads see each write.</summary>
+    /// <summary>A lease ends soon after a fault begins, so the clients are fast and the faults are frequent.</summary>
+    private static RunSettings MostlyReads(RunSettings settings) => settings with
+    {
+        Workload = new WorkloadOptions
+        {
+            Clients = 9,
+            Families = "p",
+            Keys = 2,
+            ReadWeight = 2_000,
+            PauseMeanMicros = 3_000,
+        },
+        Ordered = OrderedCommands.None,
+        InitialSkewMsMax = 0,
+        DiskMicrosMin = 100,
+        DiskMicrosMean = 400,
+        Faults = settings.Faults with { IntervalMeanMicros = SecondMicros / 2, DurationMicrosMax = SecondMicros / 2 },
+    };
+
     private static RunSettings ReadHeavy(RunSettings settings, string families, int readWeight) => settings with
     {
         OrderedWorkload = settings.OrderedWorkload with

@@ -147,18 +147,7 @@ public sealed class Shard
         FeedRelays = new ShardRelays(For.Feeds);
         HeldGrants = new HeldGrants(For.LocalReads);
         IssuedGrants = new IssuedGrants(For.LocalReads);
-        Rows = new LocalRows(
-            store, FlushWatermarks, Trees, GcWatermarks, _syncState, Promises, ReplacedRequests, AwaitedKeys,
-            new ChunkedRows(For.Chunks), Locks, ReplacedWrites)
-        {
-            TombstoneLists = Tombstones.Lists,
-            DeadlinePurge = Expiry.Purge,
-            Conflicts = Conflicts,
-            Grants = IssuedGrants,
-            Outboxes = FeedRelays.Outboxes,
-            Watched = node.WatchedWrites,
-            Observers = new([.. CreateObservers()]),
-        };
+        Rows = CreateRows();
         Paging = new PagedRows(For.Chunks, node.Options.Paging, isLogDamaged: report.Damages.Count > 0);
         Eviction = new ShardEviction(For.Eviction);
         _trackingNotifier = new TrackingNotifier(node.Broker.Changes);
@@ -203,6 +192,19 @@ public sealed class Shard
         TurnLog = new TurnLog(For.Execution);
         Recover(disk);
     }
+
+    private LocalRows CreateRows() => new(
+        Store, FlushWatermarks, Trees, GcWatermarks, _syncState, Promises, ReplacedRequests, AwaitedKeys,
+        new ChunkedRows(For.Chunks), Locks, ReplacedWrites)
+    {
+        TombstoneLists = Tombstones.Lists,
+        DeadlinePurge = Expiry.Purge,
+        Conflicts = Conflicts,
+        Grants = IssuedGrants,
+        Outboxes = FeedRelays.Outboxes,
+        Watched = Node.WatchedWrites,
+        Observers = new([.. CreateObservers()]),
+    };
 
     private IEnumerable<IRowObserver> CreateObservers() =>
         Commands.Families.Select(family => family.CreateObserver?.Invoke(this)).OfType<IRowObserver>();

@@ -24,9 +24,6 @@ public class DefectTests
     private static readonly Dictionary<Defect, (int[] Invariants, int FirstSeed)> Expected = new()
     {
         [Defect.ReplyBeforeSync] = ([1], 1),
-        [Defect.RevokedGrantKept] = ([5], 1),
-        [Defect.LeaseOutlastsWait] = ([5], 1),
-        [Defect.RevocationNotAwaited] = ([5], 1),
         [Defect.ReplyBeforeWrite] = ([1], 1),
         [Defect.LyingDisk] = ([1], 1),
         [Defect.WipeUnnoticed] = ([1], 26),
@@ -133,6 +130,14 @@ public class DefectTests
         [Defect.CommittedEnvelopeCancelled] = ([24], 1),
     };
 
+    /// <summary>Like <see cref="Expected"/>, for defects in local reads.</summary>
+    private static readonly Dictionary<Defect, (int[] Invariants, int FirstSeed)> ExpectedOfGrants = new()
+    {
+        [Defect.RevokedGrantKept] = ([1, 4], 1),
+        [Defect.LeaseOutlastsWait] = ([1, 4], 4),
+        [Defect.RevocationNotAwaited] = ([1, 4], 1),
+    };
+
     public static TheoryData<Defect> Defects =>
     [
         .. Enum.GetValues<Defect>()
@@ -144,8 +149,8 @@ public class DefectTests
     [MemberData(nameof(Defects))]
     public void A_deliberate_defect_is_caught_by_the_checker_of_its_invariant(Defect defect)
     {
-        (int[] invariants, int firstSeed) =
-            Expected.Concat(ExpectedOfCollection).Concat(ExpectedOfPipelines).Single(each => each.Key == defect).Value;
+        (int[] invariants, int firstSeed) = Expected.Concat(ExpectedOfCollection).Concat(ExpectedOfPipelines)
+            .Concat(ExpectedOfGrants).Single(each => each.Key == defect).Value;
         bool caught = IsCaught(firstSeed, QuickMicros)
             || Enumerable.Range(firstSeed, SeedsMax).Any(seed => IsCaught(seed, DefectMicros));
         caught.ShouldBeTrue();
