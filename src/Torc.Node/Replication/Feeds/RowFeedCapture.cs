@@ -15,6 +15,7 @@ namespace Torc.Node.Replication.Feeds;
 /// A commit also removes any expired value or hash fields from the rows that it writes. So the first change of a row is
 /// preceded by an entry for that expiry. Time stands still within the transaction, so nothing else expires later.
 /// A large hash loses only the expired fields that an edit names, so each such edit is preceded by its own entry.
+/// So is a command that deletes or replaces the hash.
 /// </remarks>
 /// <param name="feeds">
 /// The feeds that cover the key. Empty if this node runs the commands for another node's transaction, which then writes
@@ -108,7 +109,14 @@ internal sealed class RowFeedCapture(FeedDefinition[] feeds, FeedValues values)
                 var expiry = new ValueChange(context.Row, beforeMs: 0, write.Delta, wallMs) { IsExpiry = true };
                 Pending.Add(Describe(shard, KeyEvents.FieldsExpired, expiry, FeedValues.Old));
             }
-            else if (write.IsChanged && isFirstChange && !(context.IsLive && context.Row.Large is LargeRow)
+            else if (write.IsChanged && context.IsLive && context.Row.Large is LargeRow)
+            {
+                bool isReplaced = !write.Delta.IsLive(wallMs) || write.Delta.Kind != context.Row.Kind
+                    || KeyEvents.ReplacesValue(context.Request.Spec);
+                if (isReplaced && Expirations.HasExpiredData(context.Row, wallMs))
+                    Pending.Add(DescribeExpiry(shard, context.Row, wallMs));
+            }
+            else if (write.IsChanged && isFirstChange
                 && (Expired is not null || Expirations.HasExpiredData(context.Row, wallMs)))
             {
                 Pending.Add(Expired ?? DescribeExpiry(shard, context.Row, wallMs));

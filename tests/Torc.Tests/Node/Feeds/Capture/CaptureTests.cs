@@ -178,6 +178,24 @@ public sealed class CaptureTests
         client.ShouldRead("k expired none old=v", "k2 hexpired hash old:a=1 del:a=");
     }
 
+    [Theory]
+    [InlineData("DEL k")]
+    [InlineData("SET k v")]
+    public void An_expired_field_of_a_large_hash_is_reported_before_the_hash_is_replaced(string command)
+    {
+        var storage = new StorageOptions { SegmentBytes = 1 << 20, LargeRows = new LargeCollections(rowBytesMin: 300) };
+        var client = new FeedClient(new IndexedCluster(nodes: 3, storage: storage));
+        client.Run([.. Enumerable.Range(0, 50).Select(static field => $"HSET k field{field} value")]);
+        client.Run("HEXPIRE k 5 FIELDS 1 field7");
+        client.Cluster.AddFeed("f", "k");
+        client.Cluster.WallMs += 5_000;
+
+        client.Run(command);
+
+        client.Read().Select(static entry => (entry["event"], entry["old:field7"]))
+            .ShouldBe([("hexpired", "value"), (command[..3].ToLowerInvariant(), null)]);
+    }
+
     [Fact]
     public void Keys_that_are_only_on_disk_expire_without_endless_scans()
     {
