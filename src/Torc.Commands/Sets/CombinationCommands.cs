@@ -58,13 +58,24 @@ internal static class CombinationCommands
         CollectionSource[] sources = [.. parts.Select(part => new CollectionSource(steps, part))];
         if (Array.Exists(sources, static source => source.Kind is not (RowKind.None or RowKind.Set)))
             yield return steps.Fail(CommandErrors.WrongType);
-        var members = new MemberMerge(steps, sources, combination);
         Request call = steps.Context.Call;
+        int firstKeyAt = isCounting || call.Spec.IsWrite ? 2 : 1;
+        var members = new MemberMerge(
+            steps,
+            combination == Combination.Difference ? sources : WithoutRepeats(sources, call.Arguments, firstKeyAt),
+            combination);
         yield return PlanStep.Run(
             isCounting ? ComputedReply.Count(steps, members, RowKind.Set, NumKeysArguments.LimitOf(call.Arguments))
             : call.Spec.IsWrite
-                ? ComputedReply.Store(steps, 1, CollectionSource.VersionsOf(sources, 2), RowKind.Set, members)
+                ? ComputedReply.Store(steps, 1, CollectionSource.VersionsOf(sources, firstKeyAt), RowKind.Set, members)
             : ComputedReply.SendSet(steps, members));
+    }
+
+    /// <summary>A repeated key does not change a union or intersection, so its set need not be read again.</summary>
+    private static CollectionSource[] WithoutRepeats(CollectionSource[] sources, CommandBuffer arguments, int firstKeyAt)
+    {
+        var keys = new HashSet<byte[]>(BytesComparer.Instance);
+        return [.. sources.Where((_, index) => keys.Add(arguments[firstKeyAt + index].ToArray()))];
     }
 
     private sealed class Plan(Combination combination, bool isStoring = false, bool isCounting = false) : CollectionsPlan

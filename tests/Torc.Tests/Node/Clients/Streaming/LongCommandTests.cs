@@ -36,6 +36,12 @@ public sealed class LongCommandTests
 
         foreach (string operation in (string[])["UNION", "INTER", "DIFF"])
         {
+            foreach (string repeated in (string[])["set0 set0 set0", "set0 set1 set0", "set0 set0 set1"])
+            {
+                ShouldMatch(cluster, $"S{operation} {repeated}", isOrdered: false);
+                ShouldMatch(cluster, $"SINTERCARD 3 {repeated}");
+                ShouldStoreTheSame(cluster, $"S{operation}STORE <d> {repeated}", "SMEMBERS <d>", isOrdered: false);
+            }
             for (int round = 0; round < 3; round++)
             {
                 cluster.Ask("HELLO", round == 1 ? "3" : "2");
