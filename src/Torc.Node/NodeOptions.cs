@@ -136,7 +136,7 @@ public sealed record NodeOptions
     /// <summary>How often a shard looks for commit records that it can delete. A deletion takes two sweeps.</summary>
     public int CommitRecordSweepMs { get; init; } = 60_000;
 
-    /// <summary>How often a shard starts an anti-entropy comparison of one partition with one other replica.</summary>
+    /// <summary>How often a shard takes a step of anti-entropy, such as a comparison of one partition.</summary>
     public int RepairIntervalMs { get; init; } = 100;
 
     /// <summary>

@@ -359,5 +359,8 @@ public static class ClusterLevel
     /// <summary>From this level on any cluster can collect tombstones without the nodes that are absent.</summary>
     public const byte WatermarksWithoutAbsentNodes = 10;
 
+    /// <summary>From this level on anti-entropy can ask a peer for the digests of many partitions at once.</summary>
+    public const byte PartitionDigests = 10;
+
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

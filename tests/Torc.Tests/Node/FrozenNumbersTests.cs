@@ -30,6 +30,7 @@ public class FrozenNumbersTests
             "51 Prepare", "52 Vote", "53 Resolve", "54 Resolved", "55 Ballot", "56 BallotReply", "57 Claim", "58 Fetch",
             "59 FetchReply", "60 Wake", "61 Envelope", "62 EnvelopeReply", "63 Routes", "64 UntaggedKeys",
             "65 RecordQuery", "66 RecordReply", "70 LongReply", "71 PauseEnded", "72 Grant",
+            "73 Digests", "74 DigestsReply",
             "77 SeriesSurvey", "78 SeriesSurveyReply", "79 SiteVote",
             "80 MemberStatuses", "81 MembersHeard", "82 LinkIdle", "83 LinkClosing", "90 Barrier", "91 BarrierReply",
             "96 CausalTime", "97 BackgroundReply", "98 OutboxReport",

@@ -52,7 +52,7 @@ public static class PeerFrame
         or PeerMessageKind.EnvelopeReply or PeerMessageKind.RecordReply or PeerMessageKind.Vote
         or PeerMessageKind.BallotReply or PeerMessageKind.Resolve or PeerMessageKind.Resolved or PeerMessageKind.Claim
         or PeerMessageKind.Routes or PeerMessageKind.UntaggedKeys or PeerMessageKind.PauseEnded
-        or PeerMessageKind.Grant);
+        or PeerMessageKind.Grant or PeerMessageKind.DigestsReply);
 
     /// <summary>Reads a frame header. Returns false if the length is out of range.</summary>
     public static bool TryReadHeader(ReadOnlySpan<byte> header, out int length, out uint checksum)

@@ -91,6 +91,8 @@ public enum PeerMessageKind : byte
     LongReply = 70, // the reply of a forwarded command, if it is too long to be recorded in the row
     PauseEnded = 71, // an update that had asked the replicas to pause their plain writes has ended
     Grant = 72, // a step of the protocol that lets a replica answer quorum reads by itself
+    Digests = 73, // asks which partitions are equal on a peer, for anti-entropy repair
+    DigestsReply = 74,
 
     SeriesSurvey = 77, // a step of deleting commit records
     SeriesSurveyReply = 78,

@@ -8,15 +8,16 @@ namespace Torc.Node.Replication.Repair;
 /// <see cref="CatchUp"/>. It only pulls, because the other replica does the same.
 /// </summary>
 /// <remarks>
-/// A round is one pass over all (partition, peer) pairs. To stay out of the clients' way, a background round starts at
-/// most one pair per <see cref="NodeOptions.RepairIntervalMs"/> and compares only Merkle trees, which takes two small
-/// messages for equal replicas. A round that an operator has requested does not pause between pairs, and compares lists
-/// of keys and versions where no tree has been built.
+/// A round is one pass over all (partition, peer) pairs. To stay out of the clients' way, a background round takes one
+/// step per <see cref="NodeOptions.RepairIntervalMs"/>: it asks a peer which of the next partitions are equal
+/// (<see cref="PartitionDigests"/>), or compares the Merkle trees of a pair that is not. A round that an operator has
+/// requested does not pause between pairs, and compares lists of keys and versions where no tree has been built.
 /// </remarks>
-internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp)
+internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp, PartitionDigests digests)
 {
     private RepairRequest? _request; // null unless an operator requested the current round
     private int _partition, _replica, _inProgress;
+    private (int Partition, int Replica)? _askedForDigests;
     private bool _isRoundOpen;
     private long _nextMicros;
 
@@ -58,6 +59,8 @@ internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp)
     {
         _isRoundOpen = true;
         _partition = _replica = 0;
+        _askedForDigests = null;
+        digests.Clear();
         long pairs = 0;
         ClusterMap map = shard.View.Map!;
         for (int partition = 0; partition < map.PartitionCount; partition++)
@@ -68,7 +71,7 @@ internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp)
     private void EndRound()
     {
         _isRoundOpen = false;
-        _nextMicros = shard.Now.MonotonicMicros + shard.Options.RepairIntervalMs * Instant.MicrosPerMs;
+        Pause();
         if (_request is null)
             Progress.RoundEnded();
         if (Tally.Skipped == 0 || _request is not null)
@@ -97,6 +100,12 @@ internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp)
             _replica++;
             return PairOutcome.Skipped;
         }
+        if (_request is null && digests.IsEqual(partition, peer))
+        {
+            _replica++;
+            Tally.Ended(wasCompared: true);
+            return PairOutcome.Skipped;
+        }
         // Wait for the partition's other exchange to end.
         if (catchUp.IsInProgress(partition))
             return PairOutcome.Waits;
@@ -108,6 +117,13 @@ internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp)
             Tally.Ended(wasCompared: false);
             return PairOutcome.Skipped;
         }
+        // Ask only once, so that a lost answer cannot hold up the round.
+        if (_request is null && _askedForDigests != (_partition, _replica) && digests.TryAsk(partition, peer))
+        {
+            _askedForDigests = (_partition, _replica);
+            Pause();
+            return PairOutcome.Waits;
+        }
         // Count the exchange before starting it, because it may end synchronously.
         _inProgress++;
         if (!catchUp.TryCompare(partition, peer, onlyTrees: _request is null))
@@ -116,9 +132,11 @@ internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp)
             return PairOutcome.Waits;
         }
         _replica++;
-        _nextMicros = shard.Now.MonotonicMicros + shard.Options.RepairIntervalMs * Instant.MicrosPerMs;
+        Pause();
         return PairOutcome.Begun;
     }
+
+    private void Pause() => _nextMicros = shard.Deadline(shard.Options.RepairIntervalMs);
 
     private enum PairOutcome
     {

@@ -1,4 +1,3 @@
-using Torc.Core.Repair;
 using Torc.Node.Replication.Rows;
 
 namespace Torc.Node.Replication.Repair;
@@ -26,7 +25,8 @@ internal sealed class ShardRepair
         CatchUp = new CatchUp(shard);
         PromisedRows = new PromisedRows(shard);
         RefusedWrites = new RefusedWrites(shard, CatchUp);
-        _antiEntropy = new AntiEntropy(shard, CatchUp);
+        Digests = new PartitionDigests(shard);
+        _antiEntropy = new AntiEntropy(shard, CatchUp, Digests);
         _builder = new TreeBuilder(shard);
     }
 
@@ -36,6 +36,8 @@ internal sealed class ShardRepair
     public CatchUp CatchUp { get; }
 
     public RefusedWrites RefusedWrites { get; }
+
+    public PartitionDigests Digests { get; }
 
     public RepairProgress Progress => _antiEntropy.Progress;
 
@@ -104,15 +106,9 @@ internal sealed class ShardRepair
 
     private void Publish(ushort partition, int keyspaces)
     {
-        bool hasRoot = _shard.Trees.IsOn && _shard.IsReplicaOf(partition);
         ulong combined = 0;
-        for (; hasRoot && keyspaces != 0; keyspaces &= keyspaces - 1)
-        {
-            byte keyspace = RowTrees.KeyspaceAt(int.TrailingZeroCount(keyspaces));
-            hasRoot = _shard.Trees.TryGetTree(keyspace, partition, out MerkleTree? tree);
-            if (tree is { Root: not 0 })
-                combined ^= StableHash.Combine(keyspace, tree.Root);
-        }
+        bool hasRoot =
+            _shard.IsReplicaOf(partition) && _shard.Trees.TryCombineRoots(partition, keyspaces, out combined);
         Progress.Publish(partition, hasRoot, combined);
     }
 }

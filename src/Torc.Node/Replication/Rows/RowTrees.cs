@@ -120,6 +120,24 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks flushWatermarks
         return tree is not null || (entry is null && store.Counts(keyspace, partition).Records == 0);
     }
 
+    /// <summary>Hashes the roots of a partition's trees. Returns false if a tree is not built.</summary>
+    /// <param name="partition">A partition of this shard.</param>
+    /// <param name="keyspaces">The result of <see cref="UsedKeyspaces"/>.</param>
+    /// <param name="combined">The hash, which is 0 for an empty partition.</param>
+    public bool TryCombineRoots(ushort partition, int keyspaces, out ulong combined)
+    {
+        bool isBuilt = IsOn;
+        combined = 0;
+        for (; isBuilt && keyspaces != 0; keyspaces &= keyspaces - 1)
+        {
+            byte keyspace = KeyspaceAt(int.TrailingZeroCount(keyspaces));
+            isBuilt = TryGetTree(keyspace, partition, out MerkleTree? tree);
+            if (tree is { Root: not 0 })
+                combined ^= StableHash.Combine(keyspace, tree.Root);
+        }
+        return isBuilt;
+    }
+
     /// <summary>
     /// Returns whether all of the partition's trees are built, or waiting for them would be pointless.
     /// </summary>

@@ -26,6 +26,7 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                 or PeerMessageKind.Routes or PeerMessageKind.Claim or PeerMessageKind.Resolved
                 or PeerMessageKind.ForwardReply or PeerMessageKind.RowWanted or PeerMessageKind.List
                 or PeerMessageKind.ListReply or PeerMessageKind.PauseEnded
+                or PeerMessageKind.Digests or PeerMessageKind.DigestsReply
                 or (>= PeerMessageKind.TreeRoots and <= PeerMessageKind.TreeNodesReply) => false,
             PeerMessageKind.WriteReply or PeerMessageKind.ReadReply or PeerMessageKind.ProposalRefusal =>
                 shard.Operations.Find(body.ReadUInt64()) is not null,
@@ -61,6 +62,11 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                 break;
             case PeerMessageKind.Grant:
                 OnGrantMessage(from, message);
+                break;
+            case PeerMessageKind.Digests or PeerMessageKind.DigestsReply: // a step of anti-entropy
+                if (message.Kind == PeerMessageKind.DigestsReply)
+                    shard.Stalls.OnAnswered(from, shard.Now);
+                shard.Digests.Handle(from, message);
                 break;
             case PeerMessageKind.PauseEnded:
                 shard.For.Quorum.StarvedKeys.OnPauseEnded(message);

@@ -308,6 +308,8 @@ public sealed class Shard
 
     internal CatchUp CatchUp => _repair.CatchUp;
 
+    internal PartitionDigests Digests => _repair.Digests;
+
     /// <summary>The bytes of stored hints, by target node ID. Read it under the shard's lock.</summary>
     public IReadOnlyDictionary<ushort, long> HintBytes => Hints.WaitingBytes;
 
