@@ -27,7 +27,6 @@ public sealed class TransactionMemory
     private const int SimilarDivisor = 4;
 
     private long _reservedBytes, _unusedBytes; // unused: reserved but not allocated yet
-    private long _wantsRoomUntilMicros;
     private long _commandBytes, _commandWaitsUntilMicros, _keptUntilMicros;
     private long _oldestWaitMicros, _oldestWaitsUntilMicros; // when the oldest wait began, and when it lapses
 
@@ -38,8 +37,8 @@ public sealed class TransactionMemory
     public long RoomBytes { get; set; } = long.MaxValue;
 
     /// <summary>
-    /// How far single commands may exceed <see cref="RoomBytes"/>. The host sets it when it cannot make more room, so
-    /// that they do not wait in vain.
+    /// How far commands may exceed <see cref="RoomBytes"/>. The host sets it when it cannot make more room, so that
+    /// they do not wait in vain.
     /// </summary>
     public long OverdraftBytes { get; set; }
 
@@ -51,9 +50,7 @@ public sealed class TransactionMemory
     internal bool IsLimited => BytesMax != long.MaxValue;
 
     /// <summary>The memory that the host should make room for.</summary>
-    public long WantedBytes(long nowMicros) =>
-        (nowMicros < _wantsRoomUntilMicros ? Interlocked.Read(ref _unusedBytes) : 0)
-        + (nowMicros < _commandWaitsUntilMicros ? _commandBytes : 0);
+    public long WantedBytes(long nowMicros) => nowMicros < _commandWaitsUntilMicros ? _commandBytes : 0;
 
     /// <summary>The room that the host should keep free, so that a recurring command does not wait each time.</summary>
     public long KeptBytes(long nowMicros) => nowMicros < _keptUntilMicros ? _commandBytes : 0;
@@ -67,17 +64,10 @@ public sealed class TransactionMemory
     {
         if (!IsLimited)
             return true;
-        if (bytes - OverdraftBytes <= RoomBytes)
-        {
+        bool hasRoom = AskForRoom(bytes, nowMicros);
+        if (hasRoom)
             RoomBytes -= bytes;
-            if (nowMicros < _keptUntilMicros && bytes > _commandBytes / SimilarDivisor)
-                _keptUntilMicros = nowMicros + KeptMicros;
-            return true;
-        }
-        _commandBytes = nowMicros < _commandWaitsUntilMicros ? Math.Max(_commandBytes, bytes) : bytes;
-        _commandWaitsUntilMicros = nowMicros + PollMicrosMax;
-        _keptUntilMicros = nowMicros + KeptMicros;
-        return false;
+        return hasRoom;
     }
 
     /// <summary>
@@ -99,15 +89,24 @@ public sealed class TransactionMemory
     /// <summary>
     /// Returns whether the process has room for all reservations, and otherwise asks the host to make room.
     /// </summary>
-    internal bool PollRoom(long nowMicros)
-    {
-        bool hasRoom = Interlocked.Read(ref _unusedBytes) <= RoomBytes;
-        _wantsRoomUntilMicros = hasRoom ? 0 : nowMicros + PollMicrosMax;
-        return hasRoom;
-    }
+    internal bool PollRoom(long nowMicros) => AskForRoom(Interlocked.Read(ref _unusedBytes), nowMicros);
 
     /// <summary>Changes the amount of memory that is reserved but not allocated yet.</summary>
     internal void AddUnallocated(long bytes) => Interlocked.Add(ref _unusedBytes, bytes);
 
     internal void Release(long bytes) => Interlocked.Add(ref _reservedBytes, -bytes);
+
+    private bool AskForRoom(long bytes, long nowMicros)
+    {
+        if (bytes - OverdraftBytes <= RoomBytes)
+        {
+            if (nowMicros < _keptUntilMicros && bytes > _commandBytes / SimilarDivisor)
+                _keptUntilMicros = nowMicros + KeptMicros;
+            return true;
+        }
+        _commandBytes = nowMicros < _commandWaitsUntilMicros ? Math.Max(_commandBytes, bytes) : bytes;
+        _commandWaitsUntilMicros = nowMicros + PollMicrosMax;
+        _keptUntilMicros = nowMicros + KeptMicros;
+        return false;
+    }
 }

@@ -125,6 +125,22 @@ public sealed class TransactionMemoryTests
     }
 
     [Fact]
+    public void A_recurring_transaction_has_room_kept_for_it_and_does_not_wait_in_vain_again()
+    {
+        LoopCluster cluster = Filled(3);
+        TransactionMemory memory = cluster[0].Node.TransactionMemory;
+        memory.RoomBytes = 0;
+        cluster.Ask(0, ["MGET", .. Keys[..15]]);
+        cluster.Elapse(1_000);
+        long keptBytes = memory.KeptBytes(cluster.Now.MonotonicMicros);
+        keptBytes.ShouldBeGreaterThan(Value.Length);
+
+        memory.OverdraftBytes = memory.BytesMax;
+
+        cluster[0].Call(["MGET", .. Keys[..15]]).Split(Value).Length.ShouldBe(16);
+    }
+
+    [Fact]
     public void A_command_eventually_runs_if_no_memory_can_be_freed()
     {
         LoopCluster cluster = Filled(3);
