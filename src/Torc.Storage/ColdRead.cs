@@ -85,6 +85,9 @@ public sealed class ColdRead
     /// <summary>Whether the offloaded work builds a large value, whose memory stays in use afterward.</summary>
     public bool BuildsLargeValue { get; private init; }
 
+    /// <summary>A search that runs along with the reads, so that later scans need fewer of them.</summary>
+    internal HintSearch? Search { get; set; }
+
     /// <summary>Whether long records are read into pooled arrays, which <see cref="Release"/> returns.</summary>
     public bool UsesPool { get; set; }
 
@@ -120,6 +123,7 @@ public sealed class ColdRead
     public void Run(IDisk disk)
     {
         _work?.Invoke();
+        Search?.Run(disk);
         foreach (ColdRecord record in _records.Values)
         {
             if (record.State == ColdState.Pending)
@@ -133,7 +137,7 @@ public sealed class ColdRead
     /// </summary>
     public bool TryRunInline()
     {
-        if (_records.Count > InlineRecordsMax || _work is not null)
+        if (_records.Count > InlineRecordsMax || _work is not null || Search is not null)
             return false;
         foreach (ColdRecord record in _records.Values)
         {

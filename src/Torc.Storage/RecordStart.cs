@@ -44,6 +44,11 @@ public interface IKeyScanVisitor : IScanVisitor
     /// <summary>Whether this scan may read starts. Otherwise every record is read and verified.</summary>
     bool ReadsStarts { get; }
 
+    /// <summary>
+    /// The condition of <see cref="IScanVisitor.Wants"/>, if the store may keep it in order to skip records on disk.
+    /// </summary>
+    IKeyPattern? KeyPattern { get; }
+
     /// <summary>Whether the start can stand in for its record. The answer must not change during a call.</summary>
     bool CanUse(in RecordStart start);
 

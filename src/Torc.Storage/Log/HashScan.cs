@@ -11,7 +11,8 @@ namespace Torc.Storage.Log;
 /// Visits the records of a partition in hash order, one range at a time. The key directory is only ordered by bucket,
 /// so each range is collected, hashed, filtered and sorted in reusable scratch arrays.
 /// Cold records are only on disk. The scan returns a <see cref="ColdRead"/> for them, which the caller runs and passes
-/// to its next call. For an <see cref="IKeyScanVisitor"/>, the first read fetches only their starts.
+/// to its next call. For an <see cref="IKeyScanVisitor"/>, the first read fetches only their starts, and a
+/// <see cref="PatternFilter"/> may avoid even that.
 /// </summary>
 internal sealed class HashScan(SegmentTable segments, ulong logId)
 {
@@ -28,6 +29,9 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
     /// <summary>The prefetch distance. Records are stored in write order, so each access is a cache miss.</summary>
     private const int PrefetchDistance = 12;
 
+    private const int FiltersMax = 4;
+
+    private readonly List<PatternFilter> _filters = []; // the most recently used comes last
     private readonly List<long> _collected = [];
     private long[] _addresses = new long[256];
     private ulong[] _hashes = new ulong[256];
@@ -46,9 +50,13 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
     {
         end = Collect(partition, fromHash, Math.Clamp(budget, 1, BudgetMax));
         bool hasCold = HasCold();
-        if (hasCold && budget > ColdBudgetMax)
+        PatternFilter? filter = hasCold && starts?.KeyPattern is { } pattern ? FilterOf(pattern) : null;
+        if (hasCold && !TryNarrow(filter) && budget > ColdBudgetMax)
+        {
             end = Collect(partition, fromHash, ColdBudgetMax);
-        cold = hasCold ? PrepareColdRead(partition, completedRead, starts) : null;
+            TryNarrow(filter);
+        }
+        cold = hasCold ? PrepareColdRead(partition, completedRead, starts, filter) : null;
         if (cold != null)
             return ScanOutcome.Cold;
         ScannedTotal += _collected.Count;
@@ -82,13 +90,34 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
     {
         foreach (long address in _collected)
         {
-            if (!segments.SegmentAt(address, out int offset).HasInMemory(offset))
+            if (IsCold(address))
                 return true;
         }
         return false;
     }
 
-    private ColdRead? PrepareColdRead(PartitionState partition, ColdRead? completedRead, IKeyScanVisitor? starts)
+    private bool IsCold(long address) => !segments.SegmentAt(address, out int offset).HasInMemory(offset);
+
+    private PatternFilter FilterOf(IKeyPattern pattern)
+    {
+        PatternFilter filter = _filters.Find(each => each.Pattern.IsSameAs(pattern)) ?? new(segments, logId, pattern);
+        if (!_filters.Remove(filter) && _filters.Count == FiltersMax)
+            _filters.RemoveAt(0);
+        _filters.Add(filter);
+        return filter;
+    }
+
+    /// <summary>Drops the records that the filter excludes. Returns whether few enough cold ones remain.</summary>
+    private bool TryNarrow(PatternFilter? filter)
+    {
+        if (filter is null)
+            return false;
+        _collected.RemoveAll(filter.Excludes);
+        return _collected.Count(IsCold) <= ColdBudgetMax;
+    }
+
+    private ColdRead? PrepareColdRead(
+        PartitionState partition, ColdRead? completedRead, IKeyScanVisitor? starts, PatternFilter? filter)
     {
         ColdRead? missing = null;
         foreach (long address in _collected)
@@ -101,6 +130,7 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
                 continue;
             missing ??= new ColdRead(logId, completedRead);
             missing.Add(address, segment, offset, wantsOnlyStart: starts != null && start == null);
+            filter?.OnReading(segment, missing);
         }
         return missing;
     }

@@ -25,7 +25,6 @@ internal sealed class HintWriter(Func<RecordVisitor, bool> walk) : IDisposable
 {
     private const int CollectedBytesMax = 2 << 20;
     private const int PieceBytes = 256 << 10;
-    private const int ZeroBytes = 4096;
 
     private readonly ByteWriter _piece = new();
     private readonly ByteWriter _keys = new();
@@ -50,7 +49,8 @@ internal sealed class HintWriter(Func<RecordVisitor, bool> walk) : IDisposable
             return HintOutcome.SegmentDamaged;
         SegmentIndex.WriteHeader(
             _piece.Patch(0, SegmentIndex.HeaderBytes), logId, sequence, segmentEnd, _entries, _keyBytes,
-            _controlRecords, _knownDurableOffset, BodyChecksum());
+            _controlRecords, _knownDurableOffset,
+            SegmentIndex.BodyChecksum(_entriesChecksum, _keysChecksum, _keyBytes));
         string name = FileNames.Hint(sequence);
         if (disk.Create(name, 0, out _file) != DiskOutcome.Done)
             return HintOutcome.DiskFull;
@@ -91,24 +91,6 @@ internal sealed class HintWriter(Func<RecordVisitor, bool> walk) : IDisposable
             return;
         _piece.Write(entry);
         _keys.Write(key);
-    }
-
-    /// <summary>
-    /// Computes the checksum of the entries followed by the keys from their separate checksums. A CRC is linear, so a
-    /// seed has the same effect on the keys' checksum as on the checksum of an equally long run of zeros.
-    /// </summary>
-    private uint BodyChecksum()
-    {
-        Span<byte> zeros = stackalloc byte[ZeroBytes];
-        zeros.Clear();
-        uint seeded = _entriesChecksum;
-        uint unseeded = 0;
-        for (int left = _keyBytes; left > 0; left -= ZeroBytes)
-        {
-            seeded = Crc32C.Compute(zeros[..Math.Min(left, ZeroBytes)], seeded);
-            unseeded = Crc32C.Compute(zeros[..Math.Min(left, ZeroBytes)], unseeded);
-        }
-        return _keysChecksum ^ seeded ^ unseeded;
     }
 
     private bool TryWriteFile()

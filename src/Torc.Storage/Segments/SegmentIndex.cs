@@ -17,6 +17,9 @@ internal readonly record struct IndexEntry(
     public int Size => (int)RecordCodec.SizeOf(KeyLength, RowLength);
 }
 
+/// <summary>The fields of a hint file's header that are needed to read its body.</summary>
+internal readonly record struct IndexHeader(long End, int Entries, int KeyBytes, uint BodyChecksum);
+
 /// <summary>
 /// Lists the records of a segment in offset order, without their rows. It is stored as the segment's hint file,
 /// little-endian:
@@ -78,17 +81,46 @@ internal sealed unsafe class SegmentIndex : IDisposable
     public static SegmentIndex? TryDecode(NativeBuffer file, ulong logId, long sequence, int segmentBytes)
     {
         ReadOnlySpan<byte> bytes = file.Span;
+        bool isValid = ReadHeader(bytes, bytes.Length, logId, sequence) is { } header && header.End <= segmentBytes
+            && header.BodyChecksum == Crc32C.Compute(bytes[HeaderBytes..]);
+        return isValid ? new SegmentIndex(file) : null;
+    }
+
+    /// <summary>Decodes the start of a hint file. Returns null if it is not valid for this segment.</summary>
+    public static IndexHeader? ReadHeader(ReadOnlySpan<byte> bytes, long fileBytes, ulong logId, long sequence)
+    {
         if (bytes.Length < HeaderBytes || BinaryPrimitives.ReadUInt64LittleEndian(bytes) != Magic
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) != Format
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes[12..]) != HeaderChecksum(bytes)
-            || BinaryPrimitives.ReadInt64LittleEndian(bytes[16..]) != sequence || BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..]) != logId)
+            || BinaryPrimitives.ReadInt64LittleEndian(bytes[16..]) != sequence
+            || BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..]) != logId)
             return null;
-        long entries = BinaryPrimitives.ReadUInt32LittleEndian(bytes[36..]), keyBytes = BinaryPrimitives.ReadUInt32LittleEndian(bytes[40..]);
-        uint end = BinaryPrimitives.ReadUInt32LittleEndian(bytes[32..]);
-        if (bytes.Length != HeaderBytes + (entries * EntryBytes) + keyBytes || end > segmentBytes
-            || BinaryPrimitives.ReadUInt32LittleEndian(bytes[56..]) != Crc32C.Compute(bytes[HeaderBytes..]))
+        long entries = BinaryPrimitives.ReadUInt32LittleEndian(bytes[36..]);
+        long keyBytes = BinaryPrimitives.ReadUInt32LittleEndian(bytes[40..]);
+        if (fileBytes > int.MaxValue || fileBytes != HeaderBytes + (entries * EntryBytes) + keyBytes)
             return null;
-        return new SegmentIndex(file);
+        return new IndexHeader(
+            End: BinaryPrimitives.ReadUInt32LittleEndian(bytes[32..]), (int)entries, (int)keyBytes,
+            BodyChecksum: BinaryPrimitives.ReadUInt32LittleEndian(bytes[56..]));
+    }
+
+    /// <summary>
+    /// Computes the checksum of the entries followed by the keys from their separate checksums. A CRC is linear, so a
+    /// seed has the same effect on the keys' checksum as on the checksum of an equally long run of zeros.
+    /// </summary>
+    public static uint BodyChecksum(uint entriesChecksum, uint keysChecksum, int keyBytes)
+    {
+        const int ZeroBytes = 4096;
+        Span<byte> zeros = stackalloc byte[ZeroBytes];
+        zeros.Clear();
+        uint seeded = entriesChecksum;
+        uint unseeded = 0;
+        for (int left = keyBytes; left > 0; left -= ZeroBytes)
+        {
+            seeded = Crc32C.Compute(zeros[..Math.Min(left, ZeroBytes)], seeded);
+            unseeded = Crc32C.Compute(zeros[..Math.Min(left, ZeroBytes)], unseeded);
+        }
+        return keysChecksum ^ seeded ^ unseeded;
     }
 
     /// <summary>Reads a hint file. Returns null if it is unreadable or invalid.</summary>

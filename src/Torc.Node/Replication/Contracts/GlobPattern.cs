@@ -1,4 +1,5 @@
 using System.Collections;
+using Torc.Storage;
 
 namespace Torc.Node.Replication.Contracts;
 
@@ -13,7 +14,7 @@ namespace Torc.Node.Replication.Contracts;
 /// each element matches exactly one byte. The first segment must match at the start of the text and the last one at
 /// its end. Each segment between them is searched for, and its leftmost occurrence is always the best choice.
 /// </remarks>
-internal sealed class GlobPattern
+internal sealed class GlobPattern : IKeyPattern
 {
     /// <summary>
     /// The limit on elements between two stars. A search costs one step per text byte for every 64 elements.
@@ -82,7 +83,12 @@ internal sealed class GlobPattern
         return false;
     }
 
-    public bool Matches(ReadOnlySpan<byte> text) => Matches(text, out _);
+    public int Length => _pattern.Length;
+
+    public bool IsSameAs(IKeyPattern other) =>
+        other is GlobPattern glob && glob._ignoreCase == _ignoreCase && glob._pattern.AsSpan().SequenceEqual(_pattern);
+
+    public bool Matches(ReadOnlySpan<byte> key) => Matches(key, out _);
 
     /// <summary>Also reports the work that the searches took, in compared elements and shifted words.</summary>
     public bool Matches(ReadOnlySpan<byte> text, out long steps)

@@ -16,6 +16,7 @@ namespace Torc.Node.Replication.Rows;
 internal sealed class RangeScan(ShardForRows shard) : IKeyScanVisitor
 {
     private const int RowsExpectedMin = 16;
+    private const int KeptPatternBytesMax = 4 << 10;
 
     private readonly ByteWriter _entries = new();
     private ByteWriter? _startRow;
@@ -49,6 +50,8 @@ internal sealed class RangeScan(ShardForRows shard) : IKeyScanVisitor
 
     /// <summary>A record that is known to be corrupt may have an intact start, but must not be listed.</summary>
     public bool ReadsStarts => Use is not null && !shard.Rows.KnowsOfDamage;
+
+    public IKeyPattern? KeyPattern => Pattern?.Length <= KeptPatternBytesMax ? Pattern : null;
 
     public bool FiltersKeys => Pattern is not null;
 

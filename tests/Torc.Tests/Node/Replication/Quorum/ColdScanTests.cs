@@ -13,7 +13,7 @@ namespace Torc.Tests.Node.Replication.Quorum;
 /// <summary>Scans of keys that are only on disk read the starts of their records, and not their values.</summary>
 public sealed class ColdScanTests
 {
-    private const int KeysPerKind = 20, Keys = 5 * KeysPerKind, StartBytesMax = 1_000;
+    private const int KeysPerKind = 20, Keys = 5 * KeysPerKind, StartBytesMax = 1_000, SmallKeys = 10_000;
 
     private static readonly string Value = new('v', 10_000);
 
@@ -92,6 +92,78 @@ public sealed class ColdScanTests
         cluster.ShardOf(0).Store.LastDamage.ShouldNotBeNull();
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_rare_pattern_does_not_read_every_key(int nodes)
+    {
+        LoopCluster cluster = OpenWithSmallKeys(nodes);
+        long before = Reads(cluster);
+
+        AssertSmallKeysAreFound(cluster);
+
+        (Reads(cluster) - before).ShouldBeInRange(1, SmallKeys / 5);
+    }
+
+    [Fact]
+    public void A_repeated_pattern_sees_later_writes_and_deletes()
+    {
+        LoopCluster cluster = OpenWithSmallKeys(nodes: 3);
+        AssertSmallKeysAreFound(cluster);
+
+        cluster.Pipeline(0, "DEL small:1234").ShouldBe(":1");
+        cluster.Pipeline(0, "SET small:123new v").ShouldBe("+OK");
+        PushToDisk(cluster);
+
+        KeysIn(cluster.Pipeline(0, "KEYS small:123*")).ShouldBe(
+            SmallKeysOf("small:123").Except(["small:1234"]).Append("small:123new"), ignoreOrder: true);
+        KeysIn(cluster.Pipeline(0, "KEYS small:321*")).ShouldBe(SmallKeysOf("small:321"), ignoreOrder: true);
+    }
+
+    [Theory]
+    [InlineData("corrupt")]
+    [InlineData("unreadable")]
+    [InlineData("deleted")]
+    public void A_bad_hint_file_hides_no_keys(string fault)
+    {
+        LoopCluster cluster = OpenWithSmallKeys(nodes: 1);
+        CrashableDisk disk = cluster[0].Disks[0];
+        DiskFileInfo[] hints = [.. disk.List().Where(static file => file.Name.StartsWith("hint"))];
+        hints.ShouldNotBeEmpty();
+        foreach (DiskFileInfo hint in hints)
+        {
+            if (fault == "corrupt")
+                Corrupt(disk, "small:1234", position: 0, bits: 1, hint.Name);
+            else if (fault == "unreadable")
+                disk.FailReads(hint.Name, hint.Length - 1, 1);
+            else
+                disk.Delete(hint.Name);
+        }
+
+        AssertSmallKeysAreFound(cluster);
+    }
+
+    private static void AssertSmallKeysAreFound(LoopCluster cluster)
+    {
+        for (int repetition = 0; repetition < 2; repetition++)
+            KeysIn(cluster.Pipeline(0, "KEYS small:123*")).ShouldBe(SmallKeysOf("small:123"), ignoreOrder: true);
+    }
+
+    private static IEnumerable<string> SmallKeysOf(string prefix) =>
+        Enumerable.Range(0, SmallKeys).Select(static number => $"small:{number}").Where(key => key.StartsWith(prefix));
+
+    private static LoopCluster OpenWithSmallKeys(int nodes)
+    {
+        LoopCluster cluster = ExpiringCluster.Open(nodes, mode: StorageMode.Log);
+        cluster.Repeat("SET small:# v", SmallKeys);
+        for (int node = 0; node < nodes; node++)
+            cluster.MakeCold(node, new SeededRandom(1), missChance: 1);
+        PushToDisk(cluster);
+        return cluster;
+    }
+
+    private static long Reads(LoopCluster cluster) => cluster.Nodes().Sum(static node => node.Disks[0].Calls.Reads);
+
     private static LoopCluster OpenCold(int nodes, byte level = ClusterLevel.Newest)
     {
         LoopCluster cluster = ExpiringCluster.Open(nodes, mode: StorageMode.Log, levelMax: level);
@@ -104,13 +176,18 @@ public sealed class ColdScanTests
             Array.ForEach(writes, write => cluster.Repeat(write, count: 1, from: number));
         for (int node = 0; node < nodes; node++)
             cluster.MakeCold(node, new SeededRandom(1), missChance: 1);
+        PushToDisk(cluster);
+        return cluster;
+    }
+
+    private static void PushToDisk(LoopCluster cluster)
+    {
         cluster.Elapse(2_000);
         cluster.Pipeline(0, "SELECT 1");
         for (int number = 0; number < 100; number++)
             cluster.Repeat($"SET filler:# {Value}", count: 1, from: number);
         cluster.Pipeline(0, "SELECT 0");
         cluster.Elapse(2_000);
-        return cluster;
     }
 
     private static long BytesRead(LoopCluster cluster) =>
@@ -118,9 +195,9 @@ public sealed class ColdScanTests
 
     private static string[] KeysIn(string reply) => [.. reply.Split(' ').Where(static word => word.Contains(':'))];
 
-    private static void Corrupt(CrashableDisk disk, string key, int position, byte bits)
+    private static void Corrupt(CrashableDisk disk, string key, int position, byte bits, string files = "segment")
     {
-        foreach (DiskFileInfo info in disk.List().Where(static file => file.Name.StartsWith("segment")))
+        foreach (DiskFileInfo info in disk.List().Where(file => file.Name.StartsWith(files)))
         {
             using IDiskFile file = disk.Open(info.Name);
             byte[] bytes = new byte[info.Length];
