@@ -15,6 +15,12 @@ namespace Torc.Node.Replication.Repair;
 /// </remarks>
 internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp, PartitionDigests digests)
 {
+    /// <summary>
+    /// The pause after a round is one interval for this many pairs, up to a limit. Without it, a shard whose replicas
+    /// agree would compute digests all the time.
+    /// </summary>
+    private const int PairsPerPausedInterval = 16, PausedIntervalsMax = 20;
+
     private RepairRequest? _request; // null unless an operator requested the current round
     private int _partition, _replica, _inProgress;
     private (int Partition, int Replica)? _askedForDigests;
@@ -71,7 +77,7 @@ internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp, Partiti
     private void EndRound()
     {
         _isRoundOpen = false;
-        Pause();
+        Pause(Math.Clamp(Tally.Pairs / PairsPerPausedInterval, 1, PausedIntervalsMax));
         if (_request is null)
             Progress.RoundEnded();
         if (Tally.Skipped == 0 || _request is not null)
@@ -136,7 +142,8 @@ internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp, Partiti
         return PairOutcome.Begun;
     }
 
-    private void Pause() => _nextMicros = shard.Deadline(shard.Options.RepairIntervalMs);
+    private void Pause(long intervals = 1) =>
+        _nextMicros = shard.Now.MonotonicMicros + (intervals * shard.Options.RepairIntervalMs * Instant.MicrosPerMs);
 
     private enum PairOutcome
     {

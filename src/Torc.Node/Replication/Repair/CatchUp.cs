@@ -58,6 +58,7 @@ internal sealed class CatchUp(ShardForRepair shard)
     private readonly HashSet<ushort> _missingWrites = []; // partitions not yet refreshed after a restart or an outage
     private readonly List<ushort> _durablePartitions = [];
     private readonly LocalCatchUp _local = new(shard);
+    private (ClusterMap? Map, ushort[] Partitions) _own = (null, []);
     private long _outageWritesEndMicros; // when the writes that began during the last outage should have ended
     private long _droppedWritesDueMicros;
     private int _refreshes, _localExchanges, _watermarkPulls;
@@ -212,13 +213,12 @@ internal sealed class CatchUp(ShardForRepair shard)
         AbandonWaitsForRetiringDataCenters();
         if (_local.IsEnabled)
             StartLocalExchanges();
-        foreach (ushort partition in Map.PartitionsOf(shard.View.Self))
+        foreach (ushort partition in OwnPartitions())
         {
             if (!HasFreeSlot)
                 break;
-            bool isWanted = shard.OwnsPartition(partition) && (!shard.IsInSync(partition) || shard.IsBehind(partition));
-            isWanted = isWanted && !(_local.IsEnabled && _local.IsDue(partition))
-                && !NeedsUnreachableDataCenter(partition);
+            bool isWanted = (!shard.IsInSync(partition) || shard.IsBehind(partition))
+                && !(_local.IsEnabled && _local.IsDue(partition)) && !NeedsUnreachableDataCenter(partition);
             if (isWanted)
                 AbandonSettlingPull(partition);
             if (isWanted && !_inProgress.ContainsKey(partition) && !_awaitingLog.ContainsKey(partition) && IsReady(partition))
@@ -251,6 +251,14 @@ internal sealed class CatchUp(ShardForRepair shard)
             _refreshes++;
             Start(partition, [.. peers], ExchangePurpose.Refresh);
         }
+    }
+
+    /// <summary>The node's partitions that belong to this shard. They are cached, because each tick visits them.</summary>
+    private ushort[] OwnPartitions()
+    {
+        if (_own.Map != Map)
+            _own = (Map, Array.FindAll(Map.PartitionsOf(shard.View.Self).ToArray(), each => shard.OwnsPartition(each)));
+        return _own.Partitions;
     }
 
     /// <summary>

@@ -41,6 +41,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     /// <summary>How long one partition that cannot begin counts, which is longer than a pass over all takes.</summary>
     private const int HeldUpMs = 3_000;
 
+    /// <summary>The shards of a node share this number, unless tombstones are piling up.</summary>
     private const int PartitionsPerTick = 32;
 
     /// <summary>
@@ -118,7 +119,9 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         int scale = map.PartitionLimitMultiplier; // above 1 on nodes with many partitions
         int attemptsMax = AttemptsMaxIn(map) * scale;
         int owned = (map.PartitionCount - shard.Index + shard.ShardCount - 1) / shard.ShardCount;
-        for (int left = Math.Min(PartitionsPerTick * scale, owned); left > 0 && _inProgress.Count < attemptsMax; left--)
+        int sharers = attemptsMax > AttemptsMax * scale || Pressure.IsExcessive ? 1 : shard.ShardCount;
+        int examinedMax = Math.Max(PartitionsPerTick * scale / sharers, 1);
+        for (int left = Math.Min(examinedMax, owned); left > 0 && _inProgress.Count < attemptsMax; left--)
         {
             _next = (_next + 1) % owned;
             if (_next == 0)

@@ -37,7 +37,7 @@ public sealed class AntiEntropyTests
         RepairProgress progress = cluster[2].Node.Shards[0].Repairs;
         (long exchanges, long rounds) = (progress.Exchanges, progress.Rounds);
 
-        cluster.Elapse(3_000);
+        cluster.Elapse(4_000);
 
         progress.Exchanges.ShouldBe(exchanges);
         progress.Rounds.ShouldBeGreaterThan(rounds);
