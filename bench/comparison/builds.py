@@ -81,13 +81,17 @@ def find_build(named: str) -> str:
     return program
 
 
-def hold(name: str, other: str, settings: contests.Settings, large_commands: list[str]) -> list[Difference]:
+def hold(name: str, other: str, settings: contests.Settings, large_commands: list[str],
+         depths: list[int] | None = None) -> list[Difference]:
     """Runs one scenario on both builds, and returns the difference for each load and metric."""
     options, nodes, tool = SETUPS[name]
     if name == scenarios.LARGE:
         loads = list(map(scenarios.large_load, large_commands))
     else:
         loads = [Load(command, pipeline, tool) for pipeline in (1, 16, 64) for command in ("set", "get")]
+    loads = [load for load in loads if not depths or load.pipeline in depths]
+    if not loads:
+        raise Trouble(f"{name} has no load with the depths that --pipeline names")
     contest = contests.Contest(f"{name}, builds", "", None, None, tuple(loads))
     contenders: list[Contender] = []
     try:

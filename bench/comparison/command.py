@@ -152,8 +152,6 @@ def parse(arguments):
     unfit = [name for name in options.scenarios if options.against and name not in WITH_OTHER_BUILD]
     if unfit:
         parser.error(f"--against does not go with {', '.join(unfit)}; it goes with: {', '.join(WITH_OTHER_BUILD)}")
-    if options.against and options.pipeline:
-        parser.error("--against does not go with --pipeline")
     for name, fitting in SCENARIOS_OF_OPTION.items():
         if getattr(options, name) != parser.get_default(name) and not set(options.scenarios or scenarios.NAMES) <= set(fitting):
             parser.error(f"--{name.replace('_', '-')} applies only to {' and '.join(fitting)}; name no other scenario")
@@ -326,7 +324,7 @@ def hold_figures(name: str, measure: Callable[[], Any], print_figures: Callable[
 
 
 def hold_builds(name, options, settings, facts, quiet):
-    differences = builds.hold(name, builds.find_build(options.against), settings, options.large)
+    differences = builds.hold(name, builds.find_build(options.against), settings, options.large, options.pipeline)
     facts["builds"][name] = [vars(each) for each in differences]
     if not quiet:
         builds.print_differences(name, differences)
