@@ -15,11 +15,11 @@ namespace Torc.Node.Replication.Repair;
 /// </remarks>
 internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp, PartitionDigests digests)
 {
-    /// <summary>
-    /// The pause after a round is one interval for this many pairs, up to a limit. Without it, a shard whose replicas
-    /// agree would compute digests all the time.
-    /// </summary>
-    private const int PairsPerPausedInterval = 16, PausedIntervalsMax = 20;
+    /// <summary>A round with up to this many pairs takes only seconds without digests.</summary>
+    private const int ShortRoundPairsMax = 64;
+
+    /// <summary>The pause after a round with digests, which a shard would otherwise compute all the time.</summary>
+    private const int PausedIntervals = 20;
 
     private RepairRequest? _request; // null unless an operator requested the current round
     private int _partition, _replica, _inProgress;
@@ -30,6 +30,9 @@ internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp, Partiti
     public RepairProgress Progress { get; } = new(shard.ClusterPartitionCount);
 
     private PairTally Tally => _request is null ? Progress.Round : Progress.RequestedRound;
+
+    private bool UsesDigests =>
+        _request is null && Tally.Pairs > ShortRoundPairsMax && shard.View.Map!.Level >= ClusterLevel.PartitionDigests;
 
     public void Run()
     {
@@ -77,7 +80,7 @@ internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp, Partiti
     private void EndRound()
     {
         _isRoundOpen = false;
-        Pause(Math.Clamp(Tally.Pairs / PairsPerPausedInterval, 1, PausedIntervalsMax));
+        Pause(UsesDigests ? PausedIntervals : 1);
         if (_request is null)
             Progress.RoundEnded();
         if (Tally.Skipped == 0 || _request is not null)
@@ -106,7 +109,7 @@ internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp, Partiti
             _replica++;
             return PairOutcome.Skipped;
         }
-        if (_request is null && digests.IsEqual(partition, peer))
+        if (UsesDigests && digests.IsEqual(partition, peer))
         {
             _replica++;
             Tally.Ended(wasCompared: true);
@@ -124,7 +127,7 @@ internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp, Partiti
             return PairOutcome.Skipped;
         }
         // Ask only once, so that a lost answer cannot hold up the round.
-        if (_request is null && _askedForDigests != (_partition, _replica) && digests.TryAsk(partition, peer))
+        if (UsesDigests && _askedForDigests != (_partition, _replica) && digests.TryAsk(partition, peer))
         {
             _askedForDigests = (_partition, _replica);
             Pause();

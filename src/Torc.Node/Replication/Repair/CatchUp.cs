@@ -253,11 +253,11 @@ internal sealed class CatchUp(ShardForRepair shard)
         }
     }
 
-    /// <summary>The node's partitions that belong to this shard. They are cached, because each tick visits them.</summary>
+    /// <summary>The node's partitions on this shard. They are cached, because each tick visits them.</summary>
     private ushort[] OwnPartitions()
     {
         if (_own.Map != Map)
-            _own = (Map, Array.FindAll(Map.PartitionsOf(shard.View.Self).ToArray(), each => shard.OwnsPartition(each)));
+            _own = (Map, [.. Map.PartitionsOf(shard.View.Self).ToArray().Where(each => shard.OwnsPartition(each))]);
         return _own.Partitions;
     }
 

@@ -1,4 +1,3 @@
-using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Rows;
 
@@ -9,14 +8,15 @@ namespace Torc.Node.Replication.Repair;
 /// them. The time to find a missed write then depends on the number of partitions that differ, and not on the total.
 /// </summary>
 /// <remarks>
-/// A request has an empty body. The reply lists the receiving shard's partitions that both nodes store, from the
-/// request's partition on, each as <c>partition u16 | digest u64</c>. A digest covers everything that the first step of
+/// Both nodes list the next partitions of their shard that they share, from the request's partition on, each as
+/// <c>partition u16 | digest u64</c>. The request has the hash of the sender's list, as a u64. The reply is empty if
+/// the receiver's list has the same hash, and otherwise is that list. A digest covers everything that the first step of
 /// an exchange would compare: the Merkle roots, the GC watermark and the partition's epoch. Lost and late messages do
-/// no harm, because a partition that is not known to be equal is compared by an exchange.
+/// no harm, because a partition that is not known to be equal is compared by an exchange, and another round follows.
 /// </remarks>
 internal sealed class PartitionDigests(ShardForRepair shard)
 {
-    private const int PartitionsPerReplyMax = 256;
+    private const int PartitionsPerListMax = 256;
     private const int EntryBytes = sizeof(ushort) + sizeof(ulong);
 
     /// <summary>The digest of a replica that is not in sync, or whose Merkle trees are not built yet.</summary>
@@ -30,17 +30,17 @@ internal sealed class PartitionDigests(ShardForRepair shard)
 
     private readonly HashSet<(ushort Partition, ushort Peer)> _equal = [];
     private readonly Dictionary<(ushort Partition, ushort Peer), long> _differsUntilMicros = [];
+    private readonly ByteWriter _list = ByteWriter.Small();
 
     public bool IsEqual(ushort partition, ushort peer) => _equal.Contains((partition, peer));
 
     /// <summary>Asks the peer, and returns true, unless the partition is known to differ.</summary>
     public bool TryAsk(ushort partition, ushort peer)
     {
-        if (shard.View.Map!.Level < ClusterLevel.PartitionDigests
-            || shard.Now.MonotonicMicros < _differsUntilMicros.GetValueOrDefault((partition, peer)))
+        if (shard.Now.MonotonicMicros < _differsUntilMicros.GetValueOrDefault((partition, peer)))
             return false;
         PeerBuffer to = shard.Outbox.Immediate(peer);
-        to.Begin(PeerMessageKind.Digests, partition);
+        to.Begin(PeerMessageKind.Digests, partition).WriteUInt64(StableHash.Hash64(ListFor(peer, partition)));
         to.End();
         return true;
     }
@@ -56,30 +56,41 @@ internal sealed class PartitionDigests(ShardForRepair shard)
     {
         if (!shard.View.IsFormed)
             return;
-        if (message.Kind == PeerMessageKind.Digests)
-            Answer(from, message.Partition);
-        else
-            Compare(from, message.Body);
+        bool isRequest = message.Kind == PeerMessageKind.Digests;
+        bool hasValidLength = isRequest ? message.Body.Length == sizeof(ulong) : message.Body.Length % EntryBytes == 0;
+        if (!hasValidLength || message.Partition >= shard.ClusterPartitionCount)
+            shard.Emit(new NodeEvent(
+                NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: $"malformed {message.Kind}"));
+        else if (isRequest)
+            Answer(from, message.Partition, new ByteReader(message.Body).ReadUInt64());
+        else // an empty reply stands for this shard's own list
+            Compare(from, message.Body.IsEmpty ? ListFor(from, message.Partition) : message.Body);
     }
 
-    private void Answer(ushort peer, ushort first)
+    private void Answer(ushort peer, ushort first, ulong peerHash)
     {
-        if (first >= shard.ClusterPartitionCount)
-            return;
-        int keyspaces = RowTrees.UsedKeyspaces(shard.Store);
+        ReadOnlySpan<byte> list = ListFor(peer, first);
         PeerBuffer to = shard.Outbox.Immediate(peer);
-        ByteWriter body = to.Begin(PeerMessageKind.DigestsReply, first);
-        int count = 0;
+        to.Begin(PeerMessageKind.DigestsReply, first).Write(StableHash.Hash64(list) == peerHash ? default : list);
+        to.End();
+    }
+
+    /// <summary>The result is valid until the next call.</summary>
+    private ReadOnlySpan<byte> ListFor(ushort peer, ushort first)
+    {
+        int keyspaces = RowTrees.UsedKeyspaces(shard.Store);
+        _list.Clear();
         for (ushort partition = first; partition < shard.ClusterPartitionCount; partition++)
         {
-            if (!IsShared(partition, peer))
+            // The first one is listed even if the maps disagree, because an empty reply would confirm the peer's list.
+            if (partition != first && !IsShared(partition, peer))
                 continue;
-            body.WriteUInt16(partition);
-            body.WriteUInt64(DigestOf(partition, keyspaces));
-            if (++count == PartitionsPerReplyMax)
+            _list.WriteUInt16(partition);
+            _list.WriteUInt64(DigestOf(partition, keyspaces));
+            if (_list.Length == PartitionsPerListMax * EntryBytes)
                 break;
         }
-        to.End();
+        return _list.Written;
     }
 
     private void Compare(ushort peer, ReadOnlySpan<byte> entries)

@@ -41,8 +41,10 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     /// <summary>How long one partition that cannot begin counts, which is longer than a pass over all takes.</summary>
     private const int HeldUpMs = 3_000;
 
-    /// <summary>The shards of a node share this number, unless tombstones are piling up.</summary>
     private const int PartitionsPerTick = 32;
+
+    /// <summary>A shard takes up to this many ticks to examine its partitions, unless tombstones pile up.</summary>
+    private const int TicksPerPass = 16;
 
     /// <summary>
     /// The concurrent attempts. More are needed between data centers, where each takes many slow round trips, and
@@ -119,8 +121,9 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         int scale = map.PartitionLimitMultiplier; // above 1 on nodes with many partitions
         int attemptsMax = AttemptsMaxIn(map) * scale;
         int owned = (map.PartitionCount - shard.Index + shard.ShardCount - 1) / shard.ShardCount;
-        int sharers = attemptsMax > AttemptsMax * scale || Pressure.IsExcessive ? 1 : shard.ShardCount;
-        int examinedMax = Math.Max(PartitionsPerTick * scale / sharers, 1);
+        bool hurries = attemptsMax > AttemptsMax * scale || Pressure.IsExcessive;
+        int examinedMax = hurries ? PartitionsPerTick * scale
+            : Math.Min(PartitionsPerTick * scale, Math.Max(PartitionsPerTick, owned / TicksPerPass));
         for (int left = Math.Min(examinedMax, owned); left > 0 && _inProgress.Count < attemptsMax; left--)
         {
             _next = (_next + 1) % owned;

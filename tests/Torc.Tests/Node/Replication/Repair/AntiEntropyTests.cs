@@ -48,13 +48,13 @@ public sealed class AntiEntropyTests
     [InlineData(ClusterLevel.PartitionDigests, true)]
     public void Missed_writes_are_found_without_digests(byte level, bool dropsDigests)
     {
-        var cluster = new LoopCluster(3, levelMax: level);
+        var cluster = new LoopCluster(3, partitions: 64, shards: 1, levelMax: level);
         if (dropsDigests)
             cluster[2].Interceptor = MessageFilter.Without(PeerMessageKind.DigestsReply);
         cluster.Elapse(15_000);
         long complete = MissWritesOnNode2(cluster);
 
-        cluster.Elapse(6_000);
+        cluster.Elapse(35_000);
 
         cluster[2].LiveRecords().ShouldBe(complete);
     }

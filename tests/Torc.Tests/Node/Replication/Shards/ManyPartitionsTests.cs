@@ -19,7 +19,10 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
         foreach (string cost in few.Keys)
             output.WriteLine($"{cost}: {few[cost]} with {Few} partitions, {many[cost]} with {Many}");
 
-        string[] flat = [.. few.Keys.Except(["KEYS bytes", "FLUSHDB bytes"])];
+        // Idle traffic grows only by a bit for each partition in the heartbeats, which 12 links carry 4 times a second.
+        const string idle = "idle bytes per second";
+        (many[idle] - few[idle]).ShouldBeLessThan(12 * 4 * (Many - Few) / 8 * 11 / 10);
+        string[] flat = [.. few.Keys.Except([idle, "KEYS bytes", "FLUSHDB bytes"])];
         flat.Where(cost => many[cost] > few[cost] * 3 / 2).ShouldBeEmpty();
     }
 
@@ -113,7 +116,7 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
         {
             ["SET bytes"] = BytesOf(cluster, () => SetAll(cluster)) / Keys,
             ["GET bytes"] = BytesOf(cluster, () => CallForAll(cluster, static key => ["GET", key], "$1 v")) / Keys,
-            ["idle bytes per second"] = BytesOf(cluster, () => cluster.Elapse(1_000)),
+            ["idle bytes per second"] = BytesOf(cluster, () => cluster.Elapse(6_000)) / 6, // two rounds of repair
             ["DBSIZE bytes"] = BytesOf(cluster, () => cluster[0].Call("DBSIZE").ShouldBe($":{Keys}")),
             ["INFO bytes"] = BytesOf(cluster, () => cluster[0].Call("INFO", "keyspace")),
             ["KEYS bytes"] = BytesOf(cluster, () => cluster[0].Call("KEYS", "*").ShouldStartWith($"*{Keys} ")),
