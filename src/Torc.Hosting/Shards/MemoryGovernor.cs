@@ -101,7 +101,7 @@ internal sealed class MemoryGovernor(
     private long LimitTransactions(MemoryLimits limits, long resident, long now)
     {
         long wanted = transactions.WantedBytes(now);
-        long planned = Math.Max(wanted, transactions.KeptBytes(now));
+        long planned = Math.Max(wanted, transactions.KeptBytes(now) - transactions.AllocatedBytes);
         long reusable = planned == 0 ? 0 : ReusableBytes();
         transactions.BytesMax = IsEnforcing ? limits.TransactionBytes : long.MaxValue;
         transactions.RoomBytes = limits.TransactionCeilingBytes - resident + reusable;

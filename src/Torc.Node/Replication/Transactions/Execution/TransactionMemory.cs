@@ -26,7 +26,14 @@ public sealed class TransactionMemory
     /// <summary>A command counts as recurring if it needs more than the kept room divided by this number.</summary>
     private const int SimilarDivisor = 4;
 
+    /// <summary>
+    /// Reservations of up to the limit divided by this number get room like a single command. For larger ones, kept
+    /// room would empty the stores, and an overdraft would take the process far above its limit.
+    /// </summary>
+    private const int SmallDivisor = 4;
+
     private long _reservedBytes, _unusedBytes; // unused: reserved but not allocated yet
+    private long _wantsRoomUntilMicros;
     private long _commandBytes, _commandWaitsUntilMicros, _keptUntilMicros;
     private long _oldestWaitMicros, _oldestWaitsUntilMicros; // when the oldest wait began, and when it lapses
 
@@ -44,13 +51,18 @@ public sealed class TransactionMemory
 
     public long ReservedBytes => Interlocked.Read(ref _reservedBytes);
 
+    /// <summary>The part of the reservations that the process has allocated already.</summary>
+    public long AllocatedBytes => ReservedBytes - Interlocked.Read(ref _unusedBytes);
+
     /// <summary>The limit on the total size of one transaction's values.</summary>
     internal long ValueBytesMax => BytesMax / CopiesOfValue;
 
     internal bool IsLimited => BytesMax != long.MaxValue;
 
     /// <summary>The memory that the host should make room for.</summary>
-    public long WantedBytes(long nowMicros) => nowMicros < _commandWaitsUntilMicros ? _commandBytes : 0;
+    public long WantedBytes(long nowMicros) =>
+        (nowMicros < _wantsRoomUntilMicros ? Interlocked.Read(ref _unusedBytes) : 0)
+        + (nowMicros < _commandWaitsUntilMicros ? _commandBytes : 0);
 
     /// <summary>The room that the host should keep free, so that a recurring command does not wait each time.</summary>
     public long KeptBytes(long nowMicros) => nowMicros < _keptUntilMicros ? _commandBytes : 0;
@@ -89,7 +101,14 @@ public sealed class TransactionMemory
     /// <summary>
     /// Returns whether the process has room for all reservations, and otherwise asks the host to make room.
     /// </summary>
-    internal bool PollRoom(long nowMicros) => AskForRoom(Interlocked.Read(ref _unusedBytes), nowMicros);
+    internal bool PollRoom(long nowMicros)
+    {
+        long bytes = Interlocked.Read(ref _unusedBytes);
+        bool isSmall = bytes <= BytesMax / SmallDivisor;
+        bool hasRoom = isSmall ? AskForRoom(bytes, nowMicros) : bytes <= RoomBytes;
+        _wantsRoomUntilMicros = hasRoom || isSmall ? 0 : nowMicros + PollMicrosMax;
+        return hasRoom;
+    }
 
     /// <summary>Changes the amount of memory that is reserved but not allocated yet.</summary>
     internal void AddUnallocated(long bytes) => Interlocked.Add(ref _unusedBytes, bytes);

@@ -124,20 +124,24 @@ public sealed class TransactionMemoryTests
         memory.ReservedBytes.ShouldBe(0);
     }
 
-    [Fact]
-    public void A_recurring_transaction_has_room_kept_for_it_and_does_not_wait_in_vain_again()
+    [Theory]
+    [InlineData(80_000_000, true)]
+    [InlineData(16_000_000, false)]
+    public void Only_a_small_recurring_transaction_has_room_kept_for_it_and_may_overdraw(long bytesMax, bool isSmall)
     {
         LoopCluster cluster = Filled(3);
         TransactionMemory memory = cluster[0].Node.TransactionMemory;
         memory.RoomBytes = 0;
-        cluster.Ask(0, ["MGET", .. Keys[..15]]);
+        memory.BytesMax = bytesMax;
+        string[] command = ["EVAL", "return redis.call('MGET', unpack(KEYS))", "15", .. Keys[..15]];
+        cluster.Ask(0, "TORC.CONSISTENCY", "WRITE", "ALL").ShouldBe("+OK"); // so that it holds its keys
+        cluster.Ask(0, command);
         cluster.Elapse(1_000);
-        long keptBytes = memory.KeptBytes(cluster.Now.MonotonicMicros);
-        keptBytes.ShouldBeGreaterThan(Value.Length);
+        (memory.KeptBytes(cluster.Now.MonotonicMicros) > 0).ShouldBe(isSmall);
 
         memory.OverdraftBytes = memory.BytesMax;
 
-        cluster[0].Call(["MGET", .. Keys[..15]]).Split(Value).Length.ShouldBe(16);
+        cluster[0].Call(command).Contains(Value).ShouldBe(isSmall);
     }
 
     [Fact]
