@@ -88,6 +88,16 @@ public sealed class ColdRead
     /// <summary>A search that runs along with the reads, so that later scans need fewer of them.</summary>
     internal HintSearch? Search { get; set; }
 
+    /// <summary>Whether this read includes a long, optional search for keys.</summary>
+    public bool HasSearch => Search is not null;
+
+    /// <summary>Leaves the search to a later read.</summary>
+    public void PostponeSearch()
+    {
+        Search?.WasPostponed = true;
+        Search = null;
+    }
+
     /// <summary>Whether long records are read into pooled arrays, which <see cref="Release"/> returns.</summary>
     public bool UsesPool { get; set; }
 
@@ -137,7 +147,7 @@ public sealed class ColdRead
     /// </summary>
     public bool TryRunInline()
     {
-        if (_records.Count > InlineRecordsMax || _work is not null || Search is not null)
+        if (_records.Count > InlineRecordsMax || _work is not null || HasSearch)
             return false;
         foreach (ColdRecord record in _records.Values)
         {

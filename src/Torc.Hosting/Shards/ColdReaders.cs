@@ -22,6 +22,7 @@ internal sealed class ColdReaders : IDisposable
     private readonly Thread[] _threads;
     private readonly IFatalErrorHandler _fatalErrors;
     private readonly PromotionPacer _pacer = new();
+    private int _isSearching;
     private bool _isClosed;
 
     internal ColdReaders(IFatalErrorHandler fatalErrors, MemoryBrake brake)
@@ -86,7 +87,7 @@ internal sealed class ColdReaders : IDisposable
             while (TryTake(out ShardHost? host, out ColdRead? read))
             {
                 long allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
-                read.Run(host.Disk);
+                Run(read, host);
                 long allocatedBytes = GC.GetAllocatedBytesForCurrentThread() - allocatedBefore;
                 // The objects of a large value all survive, so the pacer triggers small, frequent collections to keep
                 // each garbage collection pause short.
@@ -101,6 +102,17 @@ internal sealed class ColdReaders : IDisposable
         {
             _fatalErrors.Fail(error);
         }
+    }
+
+    /// <summary>Only one thread searches at a time, so that the others stay free for short reads.</summary>
+    private void Run(ColdRead read, ShardHost host)
+    {
+        bool searches = read.HasSearch && Interlocked.Exchange(ref _isSearching, 1) == 0;
+        if (!searches)
+            read.PostponeSearch();
+        read.Run(host.Disk);
+        if (searches)
+            Volatile.Write(ref _isSearching, 0);
     }
 
     private void WaitForMemory(long bytes)

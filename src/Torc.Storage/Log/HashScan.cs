@@ -33,6 +33,7 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
 
     private readonly List<PatternFilter> _filters = []; // the most recently used comes last
     private readonly List<long> _collected = [];
+    private int _collectedCount; // including the records that a filter has dropped
     private long[] _addresses = new long[256];
     private ulong[] _hashes = new ulong[256];
 
@@ -59,7 +60,7 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
         cold = hasCold ? PrepareColdRead(partition, completedRead, starts, filter) : null;
         if (cold != null)
             return ScanOutcome.Cold;
-        ScannedTotal += _collected.Count;
+        ScannedTotal += _collectedCount;
         int count = SelectWanted(fromHash, end, completedRead, visitor, out bool sawDamage);
         Array.Sort(_hashes, _addresses, 0, count);
         for (int index = 0; index < count; index++)
@@ -83,7 +84,9 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
     {
         _collected.Clear();
         var sink = new Sink(_collected);
-        return partition.Directory.Scan(fromHash, budget, ref sink);
+        ulong end = partition.Directory.Scan(fromHash, budget, ref sink);
+        _collectedCount = _collected.Count;
+        return end;
     }
 
     private bool HasCold()

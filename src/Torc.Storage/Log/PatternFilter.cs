@@ -43,7 +43,7 @@ internal sealed class PatternFilter(SegmentTable segments, ulong logId, IKeyPatt
             _bySequence.Clear(); // most entries belong to deleted segments
         ref (int Reads, HintSearch? Search) known =
             ref CollectionsMarshal.GetValueRefOrAddDefault(_bySequence, segment.Sequence, out _);
-        if (known.Search is not null || read.Search is not null
+        if (known.Search is { WasPostponed: false } || read.HasSearch
             || ++known.Reads < Math.Max(ReadsMin, segment.End / SegmentBytesPerRead))
             return;
         int matchesLeft = MatchesMax - _bySequence.Values.Sum(static each => each.Search?.MatchCount ?? 0);

@@ -20,6 +20,13 @@ internal sealed class HintSearch(ulong logId, Segment segment, IKeyPattern patte
     private readonly int _end = segment.End;
     private volatile int[]? _offsets; // of the matching records, in ascending order
 
+    /// <summary>Whether the search will not run, so that it has to be created again.</summary>
+    public bool WasPostponed
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     public int MatchCount => _offsets?.Length ?? 0;
 
     /// <summary>Whether the record at an offset is known not to match.</summary>

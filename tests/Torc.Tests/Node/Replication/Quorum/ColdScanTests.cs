@@ -106,6 +106,26 @@ public sealed class ColdScanTests
     }
 
     [Fact]
+    public void A_postponed_search_is_made_by_a_later_read()
+    {
+        LoopCluster cluster = OpenWithSmallKeys(nodes: 1);
+        long before = Reads(cluster);
+        int searches = 0;
+        cluster[0].HeldReads = new();
+
+        cluster[0].Call("KEYS", "small:123*").ShouldBeEmpty();
+        while (cluster[0].HeldReads!.TryDequeue(out (int Shard, ColdRead Read) held))
+        {
+            if (held.Read.HasSearch && ++searches <= 3)
+                held.Read.PostponeSearch();
+            cluster[0].Read(held.Shard, held.Read);
+        }
+
+        KeysIn(cluster[0].TakeOutput()).ShouldBe(SmallKeysOf("small:123"), ignoreOrder: true);
+        (Reads(cluster) - before).ShouldBeInRange(1, SmallKeys / 5);
+    }
+
+    [Fact]
     public void A_repeated_pattern_sees_later_writes_and_deletes()
     {
         LoopCluster cluster = OpenWithSmallKeys(nodes: 3);
