@@ -46,9 +46,10 @@ internal static class DigestCommands
 
     private static void OnDeleteIfEqual(ref WriteContext context)
     {
-        if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
+        bool isEqual = false;
+        if (context.IsLive && !ValueConditions.TryEvaluate(
+            ValueCondition.Equal, context.Row, context.Arguments[2], context.Reply, out isEqual))
             return;
-        bool isEqual = context.IsLive && value.SequenceEqual(context.Arguments[2]);
         if (isEqual)
             context.Delete();
         context.Reply.Integer(isEqual ? 1 : 0);
@@ -56,10 +57,8 @@ internal static class DigestCommands
 
     private static void OnDigest(in ReadContext context)
     {
-        if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
-            return;
         if (context.IsLive)
-            ValueConditions.ReplyDigest(value, context.Reply);
+            ValueConditions.ReplyDigest(context.Row, context.Reply);
         else
             context.Reply.Null(context.Request.Protocol);
     }
@@ -84,7 +83,7 @@ internal static class DigestCommands
             else if (condition == ValueCondition.None)
                 context.Reply.Error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"u8);
             if (context.Row.Kind != RowKind.String || condition == ValueCondition.None
-                || !ValueConditions.TryEvaluate(condition, context.Row.Value, context.Arguments[3], context.Reply, out isMet))
+                || !ValueConditions.TryEvaluate(condition, context.Row, context.Arguments[3], context.Reply, out isMet))
                 return;
         }
         if (isMet)

@@ -155,11 +155,10 @@ internal static class SetCommands
     private static bool TryCompare(ref WriteContext context, in StringOptions options, out bool refused)
     {
         refused = options.Condition is ValueCondition.Equal or ValueCondition.EqualDigest;
-        if (!StringRow.TryGetValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
-            return false;
         if (!context.IsLive)
             return true;
-        bool isValid = ValueConditions.TryEvaluate(options.Condition, value, context.Arguments[options.ConditionIndex], context.Reply, out bool isMet);
+        bool isValid = ValueConditions.TryEvaluate(
+            options.Condition, context.Row, context.Arguments[options.ConditionIndex], context.Reply, out bool isMet);
         refused = !isMet;
         return isValid;
     }

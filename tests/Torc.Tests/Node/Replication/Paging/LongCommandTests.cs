@@ -38,6 +38,9 @@ public sealed class LongCommandTests
         { "series", "TS.REVRANGE k - + FILTER_BY_VALUE 0 0 COUNT 40" },
         { "string", "BITCOUNT k 3 -5 BIT" },
         { "string", "BITPOS k 1 1" },
+        { "string", "DIGEST k" },
+        { "string", "DELEX k IFDEQ 0123456789abcdef" },
+        { "string", "MULTI|SETBIT k 9 1|DIGEST k|SETBIT k 10 1|DIGEST k|EXEC" },
     };
 
     [Theory]
