@@ -18,6 +18,8 @@ internal sealed class StringSubject(Twin twin, Random random) : Subject(twin, ra
 
     public override void ReadAll() => Twin.Read("GET", Key);
 
+    public override string[] StoreCommand(string source) => ["BITOP", "OR", Key, source];
+
     protected override void Add(int[] numbers) => Twin.Write("APPEND", Key, string.Concat(numbers.Select(Element)));
 
     /// <summary>A string cannot be truncated, so the last step replaces it.</summary>
@@ -101,6 +103,8 @@ internal sealed class SetSubject(Twin twin, Random random) : Subject(twin, rando
 
     public override void ReadAll() => Twin.ReadUnordered(1, "SMEMBERS", Key);
 
+    public override string[] StoreCommand(string source) => ["SUNIONSTORE", Key, source];
+
     protected override void Add(int[] numbers) => Twin.Write(["SADD", Key, .. numbers.Select(Element)]);
 
     protected override void Remove(int[] numbers) => Twin.Write(["SREM", Key, .. numbers.Select(Element)]);
@@ -120,6 +124,8 @@ internal sealed class SortedSetSubject(Twin twin, Random random) : Subject(twin,
 
     public override void ReadAll() => Twin.Read("ZRANGE", Key, "0", "-1", "WITHSCORES");
 
+    public override string[] StoreCommand(string source) => ["ZUNIONSTORE", Key, "1", source];
+
     protected override void Add(int[] numbers) =>
         Twin.Write(["ZADD", Key, .. numbers.SelectMany(n => new[] { $"{Random.Next(ScoreMax)}", Element(n) })]);
 
@@ -138,6 +144,8 @@ internal sealed class ListSubject(Twin twin, Random random) : Subject(twin, rand
     }
 
     public override void ReadAll() => Twin.Read("LRANGE", Key, "0", "-1");
+
+    public override string[] StoreCommand(string source) => ["SORT", source, "BY", "nosort", "STORE", Key];
 
     protected override void Add(int[] numbers) => Twin.Write(["RPUSH", Key, .. numbers.Select(Element)]);
 

@@ -12,7 +12,6 @@ namespace Torc.SystemTests.Forms;
 /// </summary>
 public sealed class FormTwinTests(ITestOutputHelper output)
 {
-    private const int RestoredBytesMax = 480 << 10;
     private const string AmpleMemory = "64mb", ShortMemory = "2mb";
 
     private static readonly string[] Options =
@@ -52,16 +51,18 @@ public sealed class FormTwinTests(ITestOutputHelper output)
         WriteKey(twin, subject, "1", "DEL", subject.Key);
     }
 
-    /// <summary>Checks a restored dump and a copy, and then continues with the value under a new name.</summary>
+    /// <summary>Checks each kind of copy, and then continues with the value under a new name.</summary>
     private static void CopyAndMove(Twin twin, Subject subject)
     {
-        string key = subject.Key, other = $"{key}+";
+        string key = subject.Key, other = $"{key}+", sameSlot = $"{{{other}}}";
         subject.Key = other;
         string dump = Encoding.Latin1.GetString(twin.Torc("DUMP", key).Bytes.Span);
-        if (dump.Length <= RestoredBytesMax && twin.Torc("MEMORY", "USAGE", key).Integer <= RestoredBytesMax)
+        twin.Torc("RESTORE", other, "0", dump, "REPLACE").Text.ShouldBe("OK");
+        twin.Redis("COPY", key, other);
+        subject.ReadAll();
+        if (subject.StoreCommand(key) is { } store)
         {
-            twin.WriteTorc("RESTORE", other, "0", dump).Text.ShouldBe("OK");
-            twin.Redis("COPY", key, other);
+            twin.Write(store);
             subject.ReadAll();
         }
         WriteKey(twin, subject, "1", "COPY", key, other, "REPLACE");
@@ -71,7 +72,13 @@ public sealed class FormTwinTests(ITestOutputHelper output)
         WriteKey(twin, subject, "1", "DEL", other);
         twin.Select(0);
         WriteKey(twin, subject, "OK", "RENAME", key, other);
-        twin.Read("EXISTS", key);
+        WriteKey(twin, subject, "OK", "RENAME", other, sameSlot);
+        WriteKey(twin, subject, "OK", "EVAL", "return redis.call('RENAME', KEYS[1], KEYS[2])", "2", sameSlot, key);
+        string[][] publish = [["RENAME", key, sameSlot], ["RENAME", sameSlot, other]];
+        Twin.ShouldMatch(Twin.TextOf(twin.TransactInTorc(publish)), "[OK OK OK]", ["EXEC"]); // one for the ID
+        if (subject.IsInRedis)
+            twin.Redis("RENAME", key, other).Text.ShouldBe("OK");
+        twin.Read("EXISTS", key, sameSlot);
         subject.Change();
         subject.ReadAll();
     }
@@ -119,7 +126,7 @@ public sealed class FormTwinTests(ITestOutputHelper output)
                     new BloomSubject(twin, random), new StringSubject(twin, random), new HashSubject(twin, random),
                     new SetSubject(twin, random), new ExpiringHashSubject(twin, random), new ListSubject(twin, random),
                     new SortedSetSubject(twin, random), new StreamSubject(twin, random), new JsonSubject(twin, random),
-                    new SeriesSubject(twin, random),
+                    new SeriesSubject(twin, random), new SuggestionsSubject(twin, random),
                 ];
                 foreach (Subject subject in subjects)
                 {

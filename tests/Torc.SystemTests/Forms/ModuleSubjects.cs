@@ -127,3 +127,30 @@ internal sealed class BloomSubject(Twin twin, Random random) : ModeledSubject(tw
 
     protected override void Remove(int[] numbers) => throw new NotSupportedException();
 }
+
+/// <summary>A dictionary stores each text twice, so its texts are half as long as other elements.</summary>
+internal sealed class SuggestionsSubject(Twin twin, Random random) : ModeledSubject(twin, random)
+{
+    public override void Change()
+    {
+        int number = Any();
+        Write("1", "FT.SUGDEL", Key, TextOf(number));
+        Write($"{Size}", "FT.SUGADD", Key, TextOf(number), $"{number + 1}");
+        number = Any();
+        Expect($"[{TextOf(number)}]", "FT.SUGGET", Key, $"{number:D6}");
+    }
+
+    /// <summary>The score of a text rises with its number.</summary>
+    public override void ReadAll() => Expect(
+        $"[{string.Join(' ', Enumerable.Range(0, Size).Reverse().Select(TextOf))}]",
+        "FT.SUGGET", Key, "0", "MAX", $"{Size + 1}");
+
+    protected override void Add(int[] numbers) => ForEach(numbers, "'FT.SUGADD', KEYS[1], text, text:sub(1, 6) + 1");
+
+    protected override void Remove(int[] numbers) => ForEach(numbers, "'FT.SUGDEL', KEYS[1], text");
+
+    private static string TextOf(int number) => Element(number)[..(ElementBytes / 2)];
+
+    private void ForEach(int[] numbers, string call) => Write(
+        "nil", ["EVAL", $"for _, text in ipairs(ARGV) do redis.call({call}) end", "1", Key, .. numbers.Select(TextOf)]);
+}

@@ -36,6 +36,9 @@ internal abstract class Subject(Twin twin, Random random)
 
     public abstract void ReadAll();
 
+    /// <summary>A command that computes this value from an equal one and stores it, if the type has one.</summary>
+    public virtual string[]? StoreCommand(string source) => null;
+
     protected static string Element(int number) => $"{number:D6}".PadRight(ElementBytes, (char)('a' + (number % 26)));
 
     protected abstract void Add(int[] numbers);

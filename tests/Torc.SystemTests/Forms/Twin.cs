@@ -58,15 +58,11 @@ internal sealed class Twin(TorcCluster cluster, RespClient redis, bool hasFieldT
     public RespValue Redis(params string[] command) => Call(redis, command);
 
     /// <summary>Sends a command that may be applied more than once.</summary>
-    public RespValue Torc(params string[] command)
-    {
-        if (++_commands % CommandsPerConnection == 0)
-            Disconnect();
-        RespValue? reply = null;
-        Wait.Until($"a reply to {string.Join(' ', command.Take(4))}", () => (reply = TryCall(command)) is not null
-            && !(reply.IsError && TransientErrors.Contains(reply.Text.Split(' ')[0])), RetryTime, () => $"{reply}");
-        return reply!;
-    }
+    public RespValue Torc(params string[] command) => CallUntilAnswered([command]);
+
+    /// <summary>Runs the commands between MULTI and EXEC, exactly once, and returns the reply to EXEC.</summary>
+    public RespValue TransactInTorc(string[][] commands) =>
+        CallUntilAnswered([["MULTI"], ["TORC.REQUEST", $"id{_commands}"], .. commands, ["EXEC"]]);
 
     /// <summary>Changes the limit of the nodes that are running, until they restart.</summary>
     public void SetMemoryLimit(string limit)
@@ -74,7 +70,7 @@ internal sealed class Twin(TorcCluster cluster, RespClient redis, bool hasFieldT
         foreach (TorcNode _ in cluster.Nodes)
         {
             Disconnect();
-            TryCall(["CONFIG", "SET", "maxmemory", limit]);
+            TryCall([["CONFIG", "SET", "maxmemory", limit]]);
         }
     }
 
@@ -97,12 +93,30 @@ internal sealed class Twin(TorcCluster cluster, RespClient redis, bool hasFieldT
         return client.ReadReply();
     }
 
-    private RespValue? TryCall(string[] command)
+    private static bool IsTransient(RespValue reply) =>
+        reply.IsError && TransientErrors.Contains(reply.Text.Split(' ')[0]);
+
+    private RespValue CallUntilAnswered(string[][] commands)
+    {
+        if (++_commands % CommandsPerConnection == 0)
+            Disconnect();
+        RespValue? reply = null;
+        Wait.Until(
+            $"a reply to {string.Join(' ', commands[^1].Take(4))}",
+            () => (reply = TryCall(commands)) is not null && !IsTransient(reply), RetryTime, () => $"{reply}");
+        return reply!;
+    }
+
+    /// <summary>Returns the first transient error, or else the last reply.</summary>
+    private RespValue? TryCall(string[][] commands)
     {
         try
         {
             if (_client is not null || TryConnect())
-                return Call(_client!, command);
+            {
+                RespValue[] replies = Array.ConvertAll(commands, command => Call(_client!, command));
+                return Array.Find(replies, IsTransient) ?? replies[^1];
+            }
         }
         catch (Exception error) when (error is IOException or SocketException)
         {
