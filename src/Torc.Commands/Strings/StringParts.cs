@@ -17,8 +17,10 @@ internal readonly ref struct StringParts(ReadOnlySpan<byte> contiguous, LargeRow
     public void CopyTo(int offset, Span<byte> to)
     {
         int count = Math.Clamp(Length - offset, 0, to.Length);
-        if (count > 0)
-            Slice(offset, count).CopyTo(to);
+        if (count > 0 && large is not null)
+            large.CopyContent(offset, to[..count]);
+        else if (count > 0)
+            _contiguous.Slice(offset, count).CopyTo(to);
         to[count..].Clear();
     }
 }

@@ -97,11 +97,12 @@ internal static class ValueConditions
     {
         var progress = CommandProgress.Of(row);
         PartialHash state = progress.Resume<PartialHash>();
-        int pieceBytes = Math.Clamp(progress.StepBytes, 1, PieceBytes);
+        Span<byte> piece = stackalloc byte[Math.Clamp(progress.StepBytes, 1, PieceBytes)];
         while (state.Bytes < value.Length)
         {
-            int count = Math.Min(pieceBytes, value.Length - state.Bytes);
-            state.Hash.Append(value.Slice(state.Bytes, count));
+            int count = Math.Min(piece.Length, value.Length - state.Bytes);
+            value.CopyTo(state.Bytes, piece[..count]);
+            state.Hash.Append(piece[..count]);
             state.Bytes += count;
             progress.Advance(count / HashSpeedFactor);
         }
