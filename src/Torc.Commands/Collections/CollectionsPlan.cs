@@ -57,6 +57,10 @@ internal abstract class CollectionsPlan : PartsPlan
     /// <param name="rows">The row of each source, or null for a missing key.</param>
     protected abstract void Combine(PlanContext context, FetchedValue?[] rows);
 
+    /// <summary>Requests all of a source, which may be returned as a cursor.</summary>
+    protected virtual void AskForSource(PlanContext context, ReadOnlySpan<byte> key) =>
+        CollectionSource.Ask(context, key, isByName: true);
+
     /// <summary>
     /// Requests the needed members of a large source. Returns false if the command needs all of them.
     /// </summary>
@@ -142,7 +146,7 @@ internal abstract class CollectionsPlan : PartsPlan
         else if (_phase == Phase.ReadingSources || !TryAskForSubset(context, keyAt))
         {
             if (context.MayHandOver)
-                CollectionSource.Ask(context, context.Arguments[keyAt], isByName: true);
+                AskForSource(context, context.Arguments[keyAt]);
             else
                 FetchedValue.Fetch(context, context.Arguments[keyAt], context.Call.ReadLevel);
         }

@@ -8,16 +8,16 @@ using Torc.Node.Replication.Contracts;
 namespace Torc.Commands.Streaming;
 
 /// <summary>
-/// A set, sorted set or list that a <see cref="LongCommand"/> reads: either a short value, or the handle of a cursor
-/// that returns the packed elements of a long one. In a <see cref="Handover"/>, a short value is
+/// A set, sorted set, list or string that a <see cref="LongCommand"/> reads: either a short value, or the handle of a
+/// cursor that returns the packed elements or bytes of a long one. In a <see cref="Handover"/>, a short value is
 /// <c>0 | kind u8 | timestamp u64 | writer u64 | value</c>, and a missing key is empty.
 /// </summary>
 internal sealed class CollectionSource
 {
     /// <summary>
-    /// <c>torc.source key [by-name]</c>, from cluster level 10. With the option, a cursor returns the members of a set
-    /// or sorted set in <see cref="NameOrder"/>. A short value is returned as by
-    /// <see cref="InternalCommands.ReadRow"/>.
+    /// <c>torc.source key [by-name | string]</c>, from cluster level 10. With <c>by-name</c>, a cursor returns the
+    /// members of a set or sorted set in <see cref="NameOrder"/>. With <c>string</c>, the key must be a string. A short
+    /// value is returned as by <see cref="InternalCommands.ReadRow"/>.
     /// </summary>
     private const string CommandName = "torc.source";
 
@@ -40,6 +40,11 @@ internal sealed class CollectionSource
         from.ReadByte();
         Kind = (RowKind)from.ReadByte();
         Version = part.Length == 0 ? Version.None : new Version(from.ReadUInt64(), from.ReadUInt64());
+        if (Kind == RowKind.String)
+        {
+            Elements = new MemoryPieces(part.AsMemory(^from.Remaining..), steps.Options.ReplyPieceBytes);
+            return;
+        }
         ReadOnlyMemory<byte> value =
             part.Length == 0 || !HasElements(Kind) ? default : part.AsMemory(^from.Remaining..);
         var elements = new ElementReader(Kind, value.Span, wallMs: 0);
@@ -57,19 +62,17 @@ internal sealed class CollectionSource
 
     public Version Version { get; }
 
-    /// <summary>The packed elements. Each piece has only whole ones.</summary>
+    /// <summary>The bytes of a string, or the packed elements. Each piece has only whole elements.</summary>
     public IPieceSource Elements { get; }
 
+    private static ReadOnlySpan<byte> StringOption => "string"u8;
+
     /// <summary>Reads a key for a plan that <see cref="PlanContext.MayHandOver"/>.</summary>
-    public static void Ask(PlanContext context, ReadOnlySpan<byte> key, bool isByName)
-    {
-        Request request = context.NewRequest(CommandName);
-        request.Arguments.Add(key);
-        if (isByName)
-            request.Arguments.Add("by-name"u8);
-        request.Streaming = ReplyStreaming.Accepted;
-        context.Issue(request);
-    }
+    public static void Ask(PlanContext context, ReadOnlySpan<byte> key, bool isByName) =>
+        Ask(context, key, isByName ? "by-name"u8 : default);
+
+    /// <inheritdoc cref="Ask(PlanContext, ReadOnlySpan{byte}, bool)"/>
+    public static void AskForString(PlanContext context, ReadOnlySpan<byte> key) => Ask(context, key, StringOption);
 
     /// <summary>Writes a short value, or a missing key, as a part of a handover.</summary>
     public static void WritePart(ByteWriter to, FetchedValue? row)
@@ -104,14 +107,35 @@ internal sealed class CollectionSource
 
     private static bool HasElements(RowKind kind) => kind is RowKind.Set or RowKind.SortedSet or RowKind.List;
 
+    private static void Ask(PlanContext context, ReadOnlySpan<byte> key, ReadOnlySpan<byte> option)
+    {
+        Request request = context.NewRequest(CommandName);
+        request.Arguments.Add(key);
+        if (!option.IsEmpty)
+            request.Arguments.Add(option);
+        request.Streaming = ReplyStreaming.Accepted;
+        context.Issue(request);
+    }
+
     private static void OnRead(in ReadContext context)
     {
         RowKind kind = context.Row.Kind;
-        bool isByName = context.Arguments.Count > 2;
-        if (context.IsLive && (!HasElements(kind) || (isByName && kind == RowKind.List)))
+        bool hasOption = context.Arguments.Count > 2;
+        bool isString = hasOption && context.Arguments[2].SequenceEqual(StringOption);
+        bool isRightType = isString ? kind == RowKind.String : HasElements(kind) && !(hasOption && kind == RowKind.List);
+        if (context.IsLive && !isRightType)
             SubsetCommands.Answer(context.Reply, kind, default); // enough for the plan to report the wrong type
-        else if (context.Row.Large is not LargeRow row || !TryStream(context, 0, row.Count, isByName))
+        else if (context.Row.Large is not LargeRow row
+            || !(isString ? TryStreamString(context, row) : TryStream(context, 0, row.Count, isByName: hasOption)))
             InternalCommands.OnRow(context);
+    }
+
+    private static bool TryStreamString(in ReadContext context, LargeRow row)
+    {
+        if (row.ContentLength <= context.StreamedBytesMin)
+            return false;
+        context.Stream(new ContentRange(0, row.ContentLength), new PackedProducer());
+        return true;
     }
 
     private sealed class PackedProducer : ReplyProducer

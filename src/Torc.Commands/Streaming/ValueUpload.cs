@@ -90,6 +90,19 @@ internal sealed class ValueUpload(PlanSteps steps, int keyAt, RowKind kind)
         }
     }
 
+    /// <summary>Builds a string, with a bounded amount of memory.</summary>
+    public IEnumerable<PlanStep> FromBytes(IPieceSource bytes)
+    {
+        var start = new ByteWriter();
+        while (!bytes.IsAtEnd && IsOneRecord(start.Length))
+            yield return bytes.Read(start);
+        if (IsOneRecord(start.Length))
+            _value = start.Written.ToArray();
+        else
+            yield return PlanStep.Run(SendChunks(bytes, static () => [], start));
+        start.Dispose();
+    }
+
     /// <summary>Takes a valid value that is in one piece.</summary>
     public IEnumerable<PlanStep> FromValue(ReadOnlyMemory<byte> value, bool mayBeChunked)
     {
@@ -140,12 +153,15 @@ internal sealed class ValueUpload(PlanSteps steps, int keyAt, RowKind kind)
         return header.Written.ToArray();
     }
 
-    private IEnumerable<PlanStep> SendChunks(IPieceSource content, Func<byte[]> header)
+    /// <param name="content">The content of the value.</param>
+    /// <param name="header">Returns the header of the value, once the content has been read.</param>
+    /// <param name="unsent">The start of the content, if some has been read already.</param>
+    private IEnumerable<PlanStep> SendChunks(IPieceSource content, Func<byte[]> header, ByteWriter? unsent = null)
     {
         var upload = new PartUpload(steps, _key, ChunkFlags.None);
         Chunker splitter = AnyShard.Chunks.Splitter;
         int bytesMax = AnyShard.Chunks.BytesMaxOf(_key) - _key.Length - ChunkedRows.RecordOverheadBytes;
-        var unsent = new ByteWriter();
+        unsent ??= new ByteWriter();
         List<ChunkId> chunks = [];
         long length = 0;
         while (!content.IsAtEnd || unsent.Length > 0)

@@ -76,10 +76,12 @@ internal static class ValueConditions
     private static bool AreEqual(scoped in StringParts value, ReadOnlySpan<byte> other)
     {
         bool isEqual = value.Length == other.Length;
+        Span<byte> piece = stackalloc byte[Math.Min(PieceBytes, other.Length)];
         for (int at = 0; isEqual && at < other.Length; at += PieceBytes)
         {
             int count = Math.Min(PieceBytes, other.Length - at);
-            isEqual = value.Slice(at, count).SequenceEqual(other.Slice(at, count));
+            value.CopyTo(at, piece[..count]);
+            isEqual = piece[..count].SequenceEqual(other.Slice(at, count));
         }
         return isEqual;
     }

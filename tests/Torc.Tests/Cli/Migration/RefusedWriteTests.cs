@@ -117,15 +117,19 @@ public sealed class RefusedWriteTests
     }
 
     [Fact]
-    public void BITOP_on_an_oversized_value_fails_with_a_specific_error_instead_of_a_timeout()
+    public void BITOP_on_an_oversized_value_fails_with_a_specific_error_only_in_a_transaction()
     {
         using var cluster = new LoopChannel(nodes: 1, segmentBytes: 4 << 20);
         cluster.Execute("SET small x");
         cluster.Execute("SETBIT large 540000000 1").IsError.ShouldBeFalse();
 
-        cluster.Execute("BITOP AND result small large").Text.ShouldStartWith("ERR this command needs the entire value");
+        cluster.Execute("MULTI");
+        cluster.Execute("BITOP AND result small large");
+        cluster.Execute("EXEC").Text.ShouldContain("this command needs the entire value");
 
         cluster.Execute("EXISTS result").Integer.ShouldBe(0);
+        cluster.Execute("BITOP OR result small large").Integer.ShouldBe(67_500_001);
+        cluster.Execute("BITCOUNT result").Integer.ShouldBe(5);
     }
 
     [Fact]
