@@ -1,5 +1,6 @@
 using Torc.Commands.Collections;
 using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -21,6 +22,8 @@ internal sealed class JsonCall
 
     private readonly Request _request;
     private readonly int _replyStart;
+    private long _streamedBytesMin = long.MaxValue, _sortBytesMax;
+    private JsonTextProducer? _producer;
 
     private JsonCall(Request request, ByteWriter reply, JsonLimits limits, OpenDocument document)
     {
@@ -117,6 +120,18 @@ internal sealed class JsonCall
         return values;
     }
 
+    /// <summary>Streams a value's text as the reply. Returns false if it is short or cannot be streamed.</summary>
+    public bool TryStreamText(int value, bool isInArray, JsonLayout layout)
+    {
+        if (_streamedBytesMin == long.MaxValue || Document.RootIfLongerThan(value, _streamedBytesMin) is not { } root)
+            return false;
+        if ((long)layout.Indent.Length + layout.NewLine.Length + layout.Space.Length > JsonIndenter.OptionBytesMax)
+            return false;
+        var indenter = new JsonIndenter(layout.Indent, layout.NewLine, layout.Space);
+        _producer = new JsonTextProducer(root, isInArray, indenter, _sortBytesMax);
+        return true;
+    }
+
     /// <summary>Replies with an array that has one result per value, with null for values of another type.</summary>
     public void AnswerEach(List<int> values, JsonType? type, Action<int> answer)
     {
@@ -172,9 +187,16 @@ internal sealed class JsonCall
         var limits = new JsonLimits();
         using var document = new OpenDocument(context.Row, context.IsLive, limits);
         var call = new JsonCall(context.Request, context.Reply, limits, document);
+        if (context.Row.Large is LargeRow)
+        {
+            call._streamedBytesMin = context.StreamedBytesMin;
+            call._sortBytesMax = context.Options.Paging.CommandBytesMin;
+        }
         try
         {
             handler(call);
+            if (call._producer is { } producer)
+                context.Stream(producer.RangeIn((LargeRow)context.Row.Large!), producer);
         }
         catch (JsonRefusalException refusal)
         {

@@ -57,6 +57,8 @@ internal static class JsonReadCommands
         using var text = new ByteWriter();
         if (paths is [{ IsRoot: true }] && layout.IsCompact)
         {
+            if (call.TryStreamText(JsonTree.Root, isInArray: !isLegacy, layout))
+                return;
             text.Write(isLegacy ? default : "["u8);
             call.Document.WriteText(text);
             text.Write(isLegacy ? default : "]"u8);
@@ -65,13 +67,15 @@ internal static class JsonReadCommands
         {
             WriteByPaths(call, layout, paths, isLegacy, text);
         }
-        else if (isLegacy)
-        {
-            layout.Write(paths[0].FindFirst(call.Tree), 0, text);
-        }
         else
         {
-            layout.Write(paths[0].Find(call.Tree), 0, text);
+            List<int> values = isLegacy ? [paths[0].FindFirst(call.Tree)] : paths[0].Find(call.Tree);
+            if (values is [int only] && call.TryStreamText(only, isInArray: !isLegacy, layout))
+                return;
+            if (isLegacy)
+                layout.Write(values[0], 0, text);
+            else
+                layout.Write(values, 0, text);
         }
         call.Reply.Bulk(text.Written);
     }

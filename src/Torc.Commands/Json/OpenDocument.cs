@@ -81,6 +81,12 @@ internal sealed class OpenDocument : IDisposable
     public long StoredBytesOf(int value) =>
         Tree.IsReference(value) ? FragmentTree.StoredBytesOf(value) : Tree.Text(value).Length;
 
+    /// <summary>Returns the first fragment of a value, or null unless its fragments exceed a size.</summary>
+    public Fragment? RootIfLongerThan(int value, long bytes) =>
+        _list is not null && Tree.IsReference(value) && FragmentTree.StoredBytesOf(value) > bytes
+            ? FragmentTree.RootOf(value)
+            : null;
+
     /// <summary>Changes or removes the selected values, and returns their number.</summary>
     /// <param name="chosen">The selected values, in any order.</param>
     /// <param name="changeOf">Returns the change of a value. If null, the values are removed.</param>

@@ -123,7 +123,8 @@ internal sealed class FragmentBuilder(FragmentShape shape, WriteLimit limit) : I
 
     public void Dispose() => _fragment.Dispose();
 
-    private static int EndOfString(ReadOnlySpan<byte> text, int start)
+    /// <summary>Returns the offset after the closing quote of the string that begins at an offset.</summary>
+    public static int EndOfString(ReadOnlySpan<byte> text, int start)
     {
         for (int at = start + 1; ; at += 2)
         {

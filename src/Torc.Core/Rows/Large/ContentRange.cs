@@ -17,8 +17,11 @@ public readonly record struct ContentRange(long Start, long End)
     /// </summary>
     public bool IsByName { get; init; }
 
+    /// <summary>The rank of the first element, in a range <see cref="OfRanks"/>.</summary>
+    public int FirstRank { get; private init; }
+
     public static ContentRange OfRanks(LargeRow row, int first, int count) =>
-        new(row.OffsetOf(first), row.OffsetOf(first + count));
+        new(row.OffsetOf(first), row.OffsetOf(first + count)) { FirstRank = first };
 
     /// <summary>The blocks of a stream that can have entries in an inclusive range of IDs.</summary>
     public static ContentRange OfEntries(in StreamView stream, StreamId from, StreamId to) => stream.Blocks.Length == 0

@@ -20,7 +20,7 @@ public abstract class RangeSnapshot : IDisposable
         var pages = new ContentSnapshot(row.Content, range);
         return range.IsByName && !row.IsOrderedByName
             ? new SortedPages(row.Kind, pages, range)
-            : new Pages(pages, range);
+            : new Pages(row.Kind, pages, range);
     }
 
     /// <summary>
@@ -35,13 +35,27 @@ public abstract class RangeSnapshot : IDisposable
     /// </summary>
     public abstract bool TryRead(out ReadOnlySpan<byte> packed);
 
+    /// <summary>
+    /// Returns the elements from a rank to the end of its page, which may be beyond the range. The range has to be
+    /// <see cref="ContentRange.OfRanks"/>, in the row's own order. After a page fault, the call can be repeated.
+    /// </summary>
+    public virtual ReadOnlySpan<byte> ReadFrom(int rank) => throw new InvariantException("a sorted range has no ranks");
+
     /// <summary>Goes back to the start. Call it before the first read.</summary>
     public abstract void Rewind();
 
     public abstract void Dispose();
 
-    private sealed class Pages(ContentSnapshot pages, ContentRange range) : RangeSnapshot
+    private protected static ReadOnlySpan<byte> Skip(RowKind kind, ReadOnlySpan<byte> packed, int elements)
     {
+        for (; elements > 0; elements--)
+            packed = packed[PackedElements.FirstLength(kind, packed)..];
+        return packed;
+    }
+
+    private sealed class Pages(RowKind kind, ContentSnapshot pages, ContentRange range) : RangeSnapshot
+    {
+        private readonly List<int> _firstRanks = [range.FirstRank]; // of the pages, as far as they have been needed
         private int _read;
 
         public override long RetainedBytes => range.Length;
@@ -54,6 +68,14 @@ public abstract class RangeSnapshot : IDisposable
             _read++;
             packed = pages.Pieces[range.IsReversed ? pages.Pieces.Count - _read : _read - 1].Span;
             return true;
+        }
+
+        public override ReadOnlySpan<byte> ReadFrom(int rank)
+        {
+            while (_firstRanks[^1] <= rank)
+                _firstRanks.Add(_firstRanks[^1] + PackedElements.Count(kind, pages.Pieces[_firstRanks.Count - 1].Span));
+            int found = _firstRanks.BinarySearch(rank), page = found >= 0 ? found : ~found - 1;
+            return Skip(kind, pages.Pieces[page].Span, rank - _firstRanks[page]);
         }
 
         public override void Rewind() => _read = 0;

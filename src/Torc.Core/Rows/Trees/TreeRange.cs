@@ -9,8 +9,11 @@ namespace Torc.Core.Rows.Trees;
 internal sealed class TreeRange : RangeSnapshot
 {
     private readonly PagedTree _tree;
+    private readonly NodeCache _cache;
     private readonly ContentRange _range;
     private long _start, _end; // the part that has not been read
+    private (int Rank, int End) _lastLeaf; // that was read by rank
+    private int _leavesInOrder;
 
     public TreeRange(PagedValue value, ContentRange range, INodeSource source)
     {
@@ -18,6 +21,7 @@ internal sealed class TreeRange : RangeSnapshot
         Check.That(!value.Nodes.IsDraft && range.End <= tree.Length);
         value.Nodes.Generation++;
         _tree = new PagedTree(tree.Layout, default, new TreeNodes(value.Cache, source)) { State = tree.State };
+        _cache = value.Cache;
         _range = range;
         RetainedBytes = value.DirtyBytes + value.FrozenBytes;
     }
@@ -37,6 +41,26 @@ internal sealed class TreeRange : RangeSnapshot
         else
             _start += packed.Length;
         return true;
+    }
+
+    /// <summary>Reads ahead only as far as the caller has read in order, so that a jump costs one leaf.</summary>
+    public override ReadOnlySpan<byte> ReadFrom(int rank)
+    {
+        if (rank < _lastLeaf.Rank || rank > _lastLeaf.End)
+            _leavesInOrder = 0;
+        NodeAccess access = _cache.Access;
+        _cache.Access = access with { ReadAhead = Math.Min(access.ReadAhead, _leavesInOrder) };
+        try
+        {
+            Leaf leaf = _tree.AtRank(rank);
+            _leavesInOrder += rank == _lastLeaf.End ? 1 : 0;
+            _lastLeaf = (leaf.Rank, leaf.Rank + leaf.Count);
+            return Skip(_tree.Layout.Kind, leaf.Packed, rank - leaf.Rank);
+        }
+        finally
+        {
+            _cache.Access = access;
+        }
     }
 
     public override void Rewind()

@@ -50,7 +50,7 @@ internal sealed class ReplyCursor
     /// <summary>The stored nodes of the snapshot, or null unless the row is paged.</summary>
     public SnapshotNodes? Nodes { get; }
 
-    public long RetainedBytes => _snapshot.RetainedBytes + _piece.Capacity;
+    public long RetainedBytes => _snapshot.RetainedBytes + _producer.RetainedBytes + _piece.Capacity;
 
     /// <summary>When the reader last sent any request.</summary>
     public long UsedMicros { get; private set; }
@@ -178,7 +178,8 @@ internal sealed class ReplyCursor
                 _producer.Begin(_piece);
             return;
         }
-        bool hasMore = _snapshot.TryRead(out ReadOnlySpan<byte> packed);
+        ReadOnlySpan<byte> packed = _producer.NextRank is { } rank ? _snapshot.ReadFrom(rank) : default;
+        bool hasMore = !packed.IsEmpty || _snapshot.TryRead(out packed);
         _readBytes += packed.Length;
         if (_phase == Phase.Measuring)
         {

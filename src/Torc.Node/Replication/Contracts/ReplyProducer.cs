@@ -9,7 +9,16 @@ internal abstract class ReplyProducer
     /// <summary>Whether the reply begins with a length that only a first pass over the snapshot can find.</summary>
     public virtual bool NeedsMeasuring => false;
 
-    /// <summary>Takes the next part of that first pass. Returns false if it needs no more.</summary>
+    /// <summary>
+    /// The rank of the element with which the next part has to begin, or null to read the range in order. A producer
+    /// that chooses ranks has to end each pass itself.
+    /// </summary>
+    public virtual int? NextRank => null;
+
+    /// <summary>The memory that the producer holds between two parts, if that can be significant.</summary>
+    public virtual long RetainedBytes => 0;
+
+    /// <summary>Takes the next part of the first pass. Returns false if it needs no more.</summary>
     public virtual bool Measure(ReadOnlySpan<byte> packed) => false;
 
     /// <summary>Writes the start of the reply. It is called again if the reader starts over.</summary>

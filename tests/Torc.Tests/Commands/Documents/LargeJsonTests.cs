@@ -236,7 +236,7 @@ public sealed class LargeJsonTests
     }
 
     [Fact]
-    public void A_document_beyond_the_reply_limit_is_indexed_and_read_in_parts()
+    public void A_document_beyond_the_reply_limit_is_indexed_and_streamed()
     {
         Start(nodes: 1, isPaged: false, recordBytes: 8 << 20, mode: StorageMode.Memory);
         _client.Run("FT.CREATE i ON JSON PREFIX 1 k SCHEMA $.n AS n NUMERIC", """JSON.SET k $ {"n":1,"items":[]}""");
@@ -244,7 +244,11 @@ public sealed class LargeJsonTests
         for (int round = 1; round <= 19; round++)
             FeedClient.Text(_client.Call(append)).ShouldBe($"{4_000 * round}");
 
-        _client.Run("JSON.GET k").ShouldStartWith("ERR the reply is over the limit");
+        int length = """{"n":1,"items":[]}""".Length + (76_000 * 903) - 1;
+        byte[] reply = Loop[0].CallForBytes([.. "JSON.GET"u8], [.. "k"u8]);
+        reply.Length.ShouldBe($"${length}\r\n\r\n".Length + length);
+        reply[^7..].ShouldBe([.. "xx\"]}\r\n"u8]);
+        _client.Run("JSON.GET k .n .items").ShouldStartWith("ERR the reply is over the limit");
         _client.Run("JSON.DEL k $.items[?(@==1)]").ShouldStartWith("ERR the path is over the limit");
         _client.Run("JSON.STRLEN k $.items[-2:]").ShouldBe("[900 900]");
         _client.Call("JSON.DEBUG", "MEMORY", "k").Integer.ShouldBeInRange(76_000 * 903, 76_000 * 930);
