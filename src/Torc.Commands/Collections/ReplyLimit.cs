@@ -8,7 +8,10 @@ namespace Torc.Commands.Collections;
 /// </summary>
 internal static class ReplyLimit
 {
-    private const int BytesMax = 256 << 20;
+    public const int BytesMax = 256 << 20;
+
+    public static string Error =>
+        $"ERR the reply is over the limit of {BytesMax} bytes: ask for fewer elements at a time";
 
     /// <summary>
     /// Returns true, and replaces the reply with an error, if it exceeds the limit. The command must then end without
@@ -21,7 +24,7 @@ internal static class ReplyLimit
         if (reply.Length - start <= BytesMax)
             return false;
         reply.Truncate(start);
-        reply.LimitError($"ERR the reply is over the limit of {BytesMax} bytes: ask for fewer elements at a time");
+        reply.LimitError(Error);
         return true;
     }
 }

@@ -20,6 +20,7 @@ internal static class SortCommand
             "Orders the contents of a list, set or sorted set, and returns the result or stores it as a list.")
             with { EventsOfPlan = EventsOf },
         Make("sort_ro", "7.0.0", Syntax, mayStore: false, "Like SORT, but read-only."),
+        SortSourceCommand.Spec,
         SortWindowCommand.Spec,
     ];
 
@@ -35,7 +36,7 @@ internal static class SortCommand
             && options.StoreAt > 0
             : null,
         ReadsUndeclaredKeys = arguments => SortOptions.TryParse(arguments, mayStore, out SortOptions options).IsEmpty
-            && (options.By is not null || options.Get.Exists(static pattern => pattern.NamesKey)),
+            && options.ReadsKeys,
         Check = (request, reply) => Check(request, mayStore, reply),
         Flags = CommandFlags.MovableKeys | (mayStore ? CommandFlags.Write | CommandFlags.DenyOutOfMemory : CommandFlags.ReadOnly),
         Keys = mayStore ? KeyPositions.One with { FindKeyInOptions = FindDestination } : KeyPositions.One,
@@ -105,6 +106,9 @@ internal static class SortCommand
                 case Step.ReadKey when _readsWindow:
                     SortWindowCommand.Ask(context);
                     break;
+                case Step.ReadKey when LongSort.Applies(context, _options) && _options.ReadsKeys:
+                    SortSourceCommand.Ask(context);
+                    break;
                 case Step.ReadKey when LongSort.Applies(context, _options):
                     CollectionSource.Ask(context, context.Arguments[1], isByName: false);
                     break;
@@ -123,16 +127,16 @@ internal static class SortCommand
             }
         }
 
-        /// <summary>As in Redis, a BY or GET key of the wrong type counts as missing.</summary>
-        protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => _step is Step.ReadWeights or Step.ReadGetValues && reply.StartsWith("-WRONGTYPE"u8);
+        protected override bool IsExpectedError(ReadOnlySpan<byte> reply) =>
+            _step is Step.ReadWeights or Step.ReadGetValues && SortKeyPattern.IsMissing(reply);
 
         protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
-            if (ReplyHandle.Is(reply))
+            if (ReplyHandle.Is(reply) || (_step == Step.ReadKey && SortSourceCommand.IsTooLong(reply)))
                 HandOver(context, reply);
             else if (_step == Step.ReadKey)
                 LoadElements(context, FetchedValue.From(reply));
-            else if (_step is Step.ReadWeights or Step.ReadGetValues && !ReplyReader.IsError(reply) && !ReplyReader.IsNull(reply))
+            else if (_step is Step.ReadWeights or Step.ReadGetValues && !SortKeyPattern.IsMissing(reply))
                 _found[part] = ReplyReader.BulkOf(reply).ToArray();
         }
 
@@ -156,10 +160,11 @@ internal static class SortCommand
             Begin(context, parts);
         }
 
-        private static void HandOver(PlanContext context, ReadOnlySpan<byte> handle)
+        private static void HandOver(PlanContext context, ReadOnlySpan<byte> source)
         {
             Handover.Begin(context.Reply);
-            context.Reply.WriteBlob(handle);
+            if (ReplyHandle.Is(source))
+                context.Reply.WriteBlob(source);
             context.Finish();
         }
 

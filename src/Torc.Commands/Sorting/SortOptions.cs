@@ -14,6 +14,11 @@ internal sealed class SortOptions
 
     public List<SortKeyPattern> Get { get; } = [];
 
+    public bool GetsKeys => Get.Exists(static pattern => pattern.NamesKey);
+
+    /// <summary>Whether BY or GET reads other keys.</summary>
+    public bool ReadsKeys => By is not null || GetsKeys;
+
     public bool IsAlphabetic { get; private set; }
 
     public bool IsDescending { get; private set; }
@@ -95,13 +100,19 @@ internal sealed class SortKeyPattern
     /// <summary>Whether the pattern has an asterisk. As in Redis, other patterns except # yield nil.</summary>
     public bool NamesKey { get; }
 
-    /// <summary>Requests the key or hash field that the pattern names for an element.</summary>
-    public void IssueRead(PlanContext context, ReadOnlySpan<byte> element)
+    /// <summary>Whether the reply to a read has no value. As in Redis, a key of the wrong type has none.</summary>
+    public static bool IsMissing(ReadOnlySpan<byte> reply) =>
+        ReplyReader.IsNull(reply) || reply.StartsWith("-WRONGTYPE"u8);
+
+    public byte[] KeyOf(ReadOnlySpan<byte> element) => [.. _before, .. element, .. _after];
+
+    /// <summary>Requests the key or hash field that the pattern names for an element, and returns the part.</summary>
+    public int IssueRead(PlanContext context, ReadOnlySpan<byte> element)
     {
         Request request = context.NewRequest(_field.Length > 0 ? "hget" : "get");
-        request.Arguments.Add([.. _before, .. element, .. _after]);
+        request.Arguments.Add(KeyOf(element));
         if (_field.Length > 0)
             request.Arguments.Add(_field);
-        context.Issue(request);
+        return context.Issue(request);
     }
 }

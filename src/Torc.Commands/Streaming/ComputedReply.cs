@@ -51,10 +51,15 @@ internal static class ComputedReply
 
     /// <summary>Streams elements whose number is known.</summary>
     public static IEnumerable<PlanStep> Send(PlanSteps steps, IPieceSource elements, long count, ElementFormat format)
+        => SendEncoded(steps, new MappedPieces(elements, format.Kind, format.Write), count, format);
+
+    /// <summary>Streams elements that are in RESP already.</summary>
+    public static IEnumerable<PlanStep> SendEncoded(
+        PlanSteps steps, IPieceSource reply, long count, ElementFormat format)
     {
         var piece = new ByteWriter();
         format.WriteHeader(piece, count);
-        for (var reply = new MappedPieces(elements, format.Kind, format.Write); !reply.IsAtEnd;)
+        while (!reply.IsAtEnd)
         {
             yield return reply.Read(piece);
             yield return steps.Output.Send(piece);

@@ -80,6 +80,10 @@ public sealed class LargeRow : LargeValue
     /// </summary>
     public int FlattenedBytesMax { get; set; } = int.MaxValue;
 
+    /// <summary>Whether no command may request <see cref="Flattened"/>, not even outside a transaction.</summary>
+    public bool IsTooLargeToFlatten => Length > FlattenedBytesMax
+        || (Paged is { } paged && CommandMemory.BytesOfCopy(Length, Count) > paged.Cache.CommandBytesMax);
+
     public RowKind Kind => Content.Kind;
 
     /// <summary>The length of a string value in bytes.</summary>

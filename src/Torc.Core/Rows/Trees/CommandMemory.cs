@@ -49,10 +49,11 @@ internal static class CommandMemory
     /// <summary>Checks the memory for copying an entire value. Call it before making the copy.</summary>
     internal static void CheckMemoryForCopy(this NodeCache cache, long length, int elements)
     {
-        long bytes = length + ((long)elements * BytesPerElement);
         int values = cache.Access.EarlierReplyBytes is null ? 1 : 2; // a transaction may also store a copy
-        Demand(cache, values * bytes, CopiesOfValue, growthFactor: 1);
+        Demand(cache, values * BytesOfCopy(length, elements), CopiesOfValue, growthFactor: 1);
     }
+
+    internal static long BytesOfCopy(long length, int elements) => length + ((long)elements * BytesPerElement);
 
     private static void Demand(NodeCache cache, long bytes, int copies, int growthFactor)
     {

@@ -47,6 +47,22 @@ internal sealed class CheckedRead : ISubrequestSink, IDisposable
 
     public ReadOnlySpan<byte> Reply => _plan.Reply.Written;
 
+    /// <summary>Requests the version of a key, for <see cref="IsUnchanged"/>, and returns the part number.</summary>
+    public static int AskForVersion(PlanContext context, ReadOnlySpan<byte> key)
+    {
+        Request request = context.NewRequest(InternalCommands.ReadMetadata);
+        request.Arguments.Add(key);
+        if (context.Session.View.Map!.Level >= ClusterLevel.MissingKeyVersions)
+            request.Arguments.Add("absence"u8);
+        return context.Issue(request);
+    }
+
+    /// <summary>A missing key has changed if it has a new tombstone, but not if its old one was collected.</summary>
+    public static bool IsUnchanged(ReadOnlySpan<byte> before, ReadOnlySpan<byte> after) =>
+        before[0] == '$' && after[0] == '$'
+            ? Absence.Decode(ReplyReader.BulkOf(after)).LastWrite <= Absence.Decode(ReplyReader.BulkOf(before)).Newest
+            : before.SequenceEqual(after);
+
     public void Take(Request part)
     {
         byte[] name = part.Key.ToArray();
@@ -83,14 +99,7 @@ internal sealed class CheckedRead : ISubrequestSink, IDisposable
         _planParts.Add(_outer.Send(part), planPart);
     }
 
-    private void ReadVersion(ReadKey key)
-    {
-        Request request = _outer.NewRequest(InternalCommands.ReadMetadata);
-        request.Arguments.Add(key.Name);
-        if (_outer.Session.View.Map!.Level >= ClusterLevel.MissingKeyVersions)
-            request.Arguments.Add("absence"u8);
-        _versionReads.Add(_outer.Issue(request), key);
-    }
+    private void ReadVersion(ReadKey key) => _versionReads.Add(AskForVersion(_outer, key.Name), key);
 
     private void OnPlanReply(int part, ReadOnlySpan<byte> reply)
     {
@@ -139,12 +148,6 @@ internal sealed class CheckedRead : ISubrequestSink, IDisposable
         if (_versionReads.Count == 0)
             Phase = CheckedReadPhase.Done;
     }
-
-    /// <summary>A missing key has changed if it has a new tombstone, but not if its old one was collected.</summary>
-    private static bool IsUnchanged(ReadOnlySpan<byte> before, ReadOnlySpan<byte> after) =>
-        before[0] == '$' && after[0] == '$'
-            ? Absence.Decode(ReplyReader.BulkOf(after)).LastWrite <= Absence.Decode(ReplyReader.BulkOf(before)).Newest
-            : before.SequenceEqual(after);
 
     private sealed class ReadKey(byte[] name)
     {

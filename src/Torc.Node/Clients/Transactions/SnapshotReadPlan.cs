@@ -15,7 +15,7 @@ namespace Torc.Node.Clients.Transactions;
 
 internal sealed class SnapshotReadPlan : CommandPlan, ITransactionBody
 {
-    private const int CheckedReadsMax = 2;
+    public const int CheckedReadsMax = 2;
 
     private Transaction _transaction = null!;
     private CheckedRead? _checked;

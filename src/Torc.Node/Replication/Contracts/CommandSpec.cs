@@ -328,7 +328,7 @@ public sealed record CommandSpec
     private bool IsAtomicAt(Request call, ClusterMap map) =>
         Has(CommandFlags.ReadOnly) ? IsAtomicRead(call, map) : IsAtomicWrite(call, map);
 
-    private bool IsAtomicRead(Request call, ClusterMap map) =>
+    internal bool IsAtomicRead(Request call, ClusterMap map) =>
         // A connection that asks only for per-key pipeline order does not get atomic multi-key reads.
         call.Order != PipelineOrder.Key && Keys.CountIn(call.Arguments) <= Transaction.KeysMax
         && PolicyOf(call, map) switch

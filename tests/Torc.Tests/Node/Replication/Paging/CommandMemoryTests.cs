@@ -58,8 +58,8 @@ public sealed class CommandMemoryTests
     {
         LoopCluster cluster = WithLists(1, Tight, elements: 200, "l");
 
-        cluster.Ask(0, "SORT", "l", "ALPHA", "GET", "#").Split(Element).Length.ShouldBe(201);
-        cluster.Ask(0, "SORT", "l", "ALPHA", "GET", "#", "STORE", "sorted").ShouldContain(TooLarge);
+        cluster.Ask(0, "SORT", "l", "BY", "w*").Split(Element).Length.ShouldBe(201);
+        cluster.Ask(0, "SORT", "l", "BY", "w*", "STORE", "sorted").ShouldContain(TooLarge);
         cluster.Ask(0, "EXISTS", "sorted").ShouldBe(":0");
     }
 
