@@ -25,6 +25,8 @@ internal sealed class PatternFilter(SegmentTable segments, ulong logId, IKeyPatt
 
     public IKeyPattern Pattern => pattern;
 
+    public int CachedSegments => _bySequence.Count;
+
     /// <summary>Whether the record is only on disk, and known not to match.</summary>
     public bool Excludes(long address)
     {

@@ -139,7 +139,7 @@ internal sealed class CatchUp(ShardForRepair shard)
     /// </summary>
     public void OnOutageEnded(ushort node)
     {
-        foreach (ushort partition in Map.PartitionsOf(shard.View.Self))
+        foreach (ushort partition in OwnPartitions())
         {
             if (!Map.IsReplica(partition, node) || !shard.IsMemberOf(partition))
                 continue;
@@ -345,7 +345,7 @@ internal sealed class CatchUp(ShardForRepair shard)
     /// </summary>
     private void StartLocalExchanges()
     {
-        foreach (ushort partition in Map.PartitionsOf(shard.View.Self))
+        foreach (ushort partition in OwnPartitions())
         {
             if (_localExchanges >= shard.Options.ExchangesMax)
                 break;

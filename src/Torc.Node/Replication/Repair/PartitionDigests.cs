@@ -63,8 +63,10 @@ internal sealed class PartitionDigests(ShardForRepair shard)
                 NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: $"malformed {message.Kind}"));
         else if (isRequest)
             Answer(from, message.Partition, new ByteReader(message.Body).ReadUInt64());
-        else // an empty reply stands for this shard's own list
-            Compare(from, message.Body.IsEmpty ? ListFor(from, message.Partition) : message.Body);
+        else if (message.Body.IsEmpty) // the peer has the same list, which still shows the replicas without a digest
+            Compare(from, ListFor(from, message.Partition), isOwnList: true);
+        else
+            Compare(from, message.Body, isOwnList: false);
     }
 
     private void Answer(ushort peer, ushort first, ulong peerHash)
@@ -93,7 +95,7 @@ internal sealed class PartitionDigests(ShardForRepair shard)
         return _list.Written;
     }
 
-    private void Compare(ushort peer, ReadOnlySpan<byte> entries)
+    private void Compare(ushort peer, ReadOnlySpan<byte> entries, bool isOwnList)
     {
         int keyspaces = RowTrees.UsedKeyspaces(shard.Store);
         long recheckMicros = shard.Now.MonotonicMicros
@@ -105,7 +107,7 @@ internal sealed class PartitionDigests(ShardForRepair shard)
             ulong digest = reader.ReadUInt64();
             if (partition >= shard.ClusterPartitionCount || !IsShared(partition, peer))
                 continue;
-            if (digest != NoDigest && digest == DigestOf(partition, keyspaces))
+            if (digest != NoDigest && (isOwnList || digest == DigestOf(partition, keyspaces)))
                 _equal.Add((partition, peer));
             else
                 _differsUntilMicros[(partition, peer)] = recheckMicros;
