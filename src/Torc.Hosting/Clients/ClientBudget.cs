@@ -120,7 +120,8 @@ internal sealed class ClientBudget(MemoryBrake brake)
 
     private bool HasRoom(long bytes) =>
         _nowMicros - _lastAdmissionMicros >= StandstillMicrosMax
-        || (_recentBytes < _limitBytes / RecentDivisor && _totalBytes < BytesMax && !brake.ShouldWait(bytes));
+        || (_recentBytes < _limitBytes / RecentDivisor && _totalBytes < BytesMax
+            && ((_totalBytes == 0 && brake.IsAtMinimum) || !brake.ShouldWait(bytes)));
 
     private void AdmitWaiting()
     {

@@ -20,14 +20,16 @@ internal sealed class HeapCompactor
 
     private Task<long> _compacting = Task.FromResult(0L); // The result is the earliest time for the next compaction.
 
-    /// <summary>Starts a compaction on another thread, if one is allowed. Call it from one thread.</summary>
-    internal void Request(long nowMicros)
+    /// <summary>Starts a compaction in the background, or returns false. Call it from one thread.</summary>
+    internal bool Request(long nowMicros)
     {
         if (!_compacting.IsCompleted || nowMicros < _compacting.Result)
-            return;
+            return false;
         GCGenerationInfo old = GC.GetGCMemoryInfo().GenerationInfo[OldGeneration];
-        if (old.SizeAfterBytes - old.FragmentationAfterBytes <= SmallObjectBytesMax)
-            _compacting = Task.Run(Compact);
+        if (old.SizeAfterBytes - old.FragmentationAfterBytes > SmallObjectBytesMax)
+            return false;
+        _compacting = Task.Run(Compact);
+        return true;
     }
 
     private static long Compact()

@@ -24,6 +24,14 @@ internal sealed class MemoryBrake(Func<long> readResidentBytes)
     private long _lastWithinMicros; // when the process was last within the threshold
     private volatile bool _isOn;
 
+    internal bool IsOn => _isOn;
+
+    /// <summary>
+    /// Whether the process is only a little above its limit, and neither the stores nor the garbage collector can free
+    /// more. Only the clients could then make it smaller.
+    /// </summary>
+    internal bool IsAtMinimum { get; set; }
+
     /// <summary>Call it on every tick, from one thread.</summary>
     internal void Tick(long limitBytes, long residentBytes, long nowMicros)
     {

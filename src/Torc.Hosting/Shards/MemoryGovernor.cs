@@ -79,6 +79,7 @@ internal sealed class MemoryGovernor(
         long resident = ResidentMemory.ReadBytes();
         long now = HostClock.MonotonicMicros;
         brake.Tick(limits.ProcessBytes, resident, now);
+        brake.IsAtMinimum = AreStoresAtMinimum && resident - ReusableBytes() <= limits.TransactionCeilingBytes;
         _isMemoryShort |= limits.IsMemoryLow(resident, shards.Count, segmentBytes);
         bool hasMaxMemory = limits.Settings.Get(CacheSettings.MaxMemory) > 0;
         IsEnforcing = hasMaxMemory || _isMemoryShort;
@@ -157,24 +158,22 @@ internal sealed class MemoryGovernor(
         if (countsDataOnly)
             return (Math.Max(1, MemoryShares.FairShare(storesBytesMax, _usedBytes)), storesBytesMax);
         long share = _shares.Update(limitBytes, storesBytesMax, resident + wanted, _usedBytes, largeBytes);
-        if (_shares.IsLimitTooLow && resident > limitBytes && HasAllocatedMuch())
-            _compactor.Request(now);
+        if (_shares.IsLimitTooLow && resident > limitBytes)
+            CompactAfterChurn(now);
         if (givenBytes > 0 && dataBytes == 0 && wanted == 0)
             WarnOfOverhead(limitBytes, now);
         return (share, _shares.StoresBytes);
     }
 
     /// <summary>
-    /// Whether the process has allocated heavily since the last compaction request. Without such churn the limit is
-    /// simply too low, and a compaction would not help.
+    /// Compacts the heap if the process has allocated heavily since it last did. Without such churn the limit is simply
+    /// too low, and a compaction would not help.
     /// </summary>
-    private bool HasAllocatedMuch()
+    private void CompactAfterChurn(long now)
     {
         long allocatedBytes = GC.GetTotalAllocatedBytes();
-        if (allocatedBytes - _allocatedBytes < AllocatedBytesBetweenCompactions)
-            return false;
-        _allocatedBytes = allocatedBytes;
-        return true;
+        if (allocatedBytes - _allocatedBytes >= AllocatedBytesBetweenCompactions && _compactor.Request(now))
+            _allocatedBytes = allocatedBytes;
     }
 
     private static bool IsNear(long bytes, long limitBytes) =>
@@ -199,7 +198,10 @@ internal sealed class MemoryGovernor(
     {
         long otherBytes = GC.GetTotalMemory(forceFullCollection: false) - largeBytes;
         _leastHeapBytes = Math.Min(_leastHeapBytes, otherBytes);
-        if (otherBytes - _leastHeapBytes < Math.Max(GarbageBytesMin, limitBytes / GarbageDivisor) || now < _nextCollectionMicros)
+        bool hasGrown = otherBytes - _leastHeapBytes >= Math.Max(GarbageBytesMin, limitBytes / GarbageDivisor);
+        // The buffers of a large reply can survive a collection and then become garbage, without any further growth.
+        bool isLastResort = brake is { IsOn: true, IsAtMinimum: false } && AreStoresAtMinimum;
+        if (!(hasGrown || isLastResort) || now < _nextCollectionMicros)
             return;
         (_leastHeapBytes, _nextCollectionMicros) = (long.MaxValue, now + CollectionIntervalMicros);
         ThreadPool.UnsafeQueueUserWorkItem(static _ => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false), null);

@@ -84,6 +84,22 @@ public sealed class ClientBudgetTests
     }
 
     [Fact]
+    public void A_process_that_cannot_shrink_admits_one_connection_at_a_time()
+    {
+        _residentBytes = Limit * 105 / 100;
+        _brake.IsAtMinimum = true;
+        Advance(1);
+        ClientBudget.Charge first = RequestAdmission("first");
+        RequestAdmission("second");
+
+        Advance(ClientBudget.IntervalMicros);
+        _woken.ShouldBe(["first"]);
+
+        _budget.Close(first);
+        _woken.ShouldBe(["first", "second"]);
+    }
+
+    [Fact]
     public void Backpressure_ends_if_the_process_stays_above_its_memory_limit_for_too_long()
     {
         _residentBytes = 2 * Limit;
