@@ -122,6 +122,8 @@ public sealed class TorcNode
 
     public TransactionMemory TransactionMemory { get; } = new(); // room for the values that transactions load
 
+    internal ComputationTickets Computations { get; } = new();
+
     public PipelineBudget Pipelines { get; } = new(); // admission control for pipelined commands
 
     /// <summary>

@@ -1,4 +1,5 @@
 using Torc.Commands.Collections;
+using Torc.Commands.Json.Fragments;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
 using Torc.Node.Clients.Plans;
@@ -20,21 +21,21 @@ internal sealed class JsonCall
 
     private static readonly CollectionFamily Family = new("json", "json", "the values that the path examines");
 
-    private readonly Request _request;
+    private readonly Command _command;
     private readonly int _replyStart;
     private long _streamedBytesMin = long.MaxValue, _sortBytesMax;
     private JsonTextProducer? _producer;
 
-    private JsonCall(Request request, ByteWriter reply, JsonLimits limits, OpenDocument document)
+    private JsonCall(Command command, ByteWriter reply, JsonLimits limits, OpenDocument document)
     {
-        (_request, Reply, _replyStart) = (request, reply, reply.Length);
+        (_command, Reply, _replyStart) = (command, reply, reply.Length);
         Limits = limits;
         Document = document;
     }
 
-    public CommandBuffer Arguments => _request.Arguments;
+    public CommandBuffer Arguments => _command.Arguments;
 
-    public RespProtocol Protocol => _request.Protocol;
+    public RespProtocol Protocol => _command.Protocol;
 
     public ByteWriter Reply { get; }
 
@@ -88,7 +89,7 @@ internal sealed class JsonCall
     public void RejectArgumentsAfter(int index)
     {
         if (Arguments.Count > index + 1)
-            throw new JsonRefusalException(CommandErrors.WrongArgumentCount(_request.Spec));
+            throw new JsonRefusalException(CommandErrors.WrongArgumentCount(_command.Spec));
     }
 
     public long IntegerAt(int index, long otherwise = 0) =>
@@ -186,21 +187,24 @@ internal sealed class JsonCall
             return;
         var limits = new JsonLimits();
         using var document = new OpenDocument(context.Row, context.IsLive, limits);
-        var call = new JsonCall(context.Request, context.Reply, limits, document);
+        var call = new JsonCall(Command.Of(context.Request), context.Reply, limits, document);
         if (context.Row.Large is LargeRow)
         {
             call._streamedBytesMin = context.StreamedBytesMin;
             call._sortBytesMax = context.Options.Paging.CommandBytesMin;
+            // A cursor's handle repeats the arguments, and cannot name a subcommand such as JSON.DEBUG MEMORY.
+            if (context.Request.KeyIndex == 1 && context.Arguments.ArgumentBytes < call._streamedBytesMin)
+                document.LimitTurn(call._streamedBytesMin);
         }
         try
         {
-            handler(call);
-            if (call._producer is { } producer)
+            if (call.RunRead(handler) is { } producer)
                 context.Stream(producer.RangeIn((LargeRow)context.Row.Large!), producer);
         }
-        catch (JsonRefusalException refusal)
+        catch (LongReadException)
         {
-            call.Refuse(refusal);
+            context.Reply.Truncate(call._replyStart);
+            call.Defer(context, handler);
         }
     }
 
@@ -214,7 +218,7 @@ internal sealed class JsonCall
             Shape = context.Options.Commands.JsonFragments,
             WriteLimit = OpenDocument.WriteLimitOf(context),
         };
-        var call = new JsonCall(context.Request, context.Reply, limits, document);
+        var call = new JsonCall(Command.Of(context.Request), context.Reply, limits, document);
         try
         {
             handler(call);
@@ -236,9 +240,53 @@ internal sealed class JsonCall
         return false;
     }
 
+    /// <summary>Returns the producer of the reply if it has to be streamed, and otherwise writes the reply.</summary>
+    private JsonTextProducer? RunRead(Action<JsonCall> handler)
+    {
+        try
+        {
+            handler(this);
+            return _producer;
+        }
+        catch (JsonRefusalException refusal)
+        {
+            Refuse(refusal);
+            return null;
+        }
+    }
+
+    /// <summary>Answers with a cursor, which repeats the read on a snapshot and on another thread.</summary>
+    private void Defer(in ReadContext context, Action<JsonCall> handler)
+    {
+        var row = (LargeRow)context.Row.Large!;
+        int count = row.Count, partBytes = context.Options.ReplyPieceBytes;
+        var range = ContentRange.OfRanks(row, 0, count);
+        Command command = _command with { Arguments = new CommandBuffer() };
+        command.Arguments.CopyFrom(Arguments);
+        long streamedBytesMin = _streamedBytesMin, sortBytesMax = _sortBytesMax;
+        context.Stream(range, new DeferredProducer(snapshot =>
+        {
+            var limits = new JsonLimits();
+            var fragments = new FragmentList(new StoredFragments(snapshot, count, range.End));
+            using var document = new OpenDocument(fragments, limits);
+            var call = new JsonCall(command, ByteWriter.Small(), limits, document)
+            {
+                _streamedBytesMin = streamedBytesMin,
+                _sortBytesMax = sortBytesMax,
+            };
+            return call.RunRead(handler) ?? (ReplyProducer)new BufferedProducer(call.Reply, partBytes);
+        }));
+    }
+
     private void Refuse(JsonRefusalException refusal)
     {
         Reply.Truncate(_replyStart);
         Reply.Error(refusal.Message, refusal.IsLimit);
+    }
+
+    /// <summary>The parts of a request that a call needs, because a deferred read outlives its request.</summary>
+    private readonly record struct Command(CommandSpec Spec, CommandBuffer Arguments, RespProtocol Protocol)
+    {
+        public static Command Of(Request request) => new(request.Spec, request.Arguments, request.Protocol);
     }
 }

@@ -33,6 +33,13 @@ internal sealed class OpenDocument : IDisposable
         _list = isLive && row.Kind == RowKind.JsonFragments ? FragmentList.Of(row) : null;
     }
 
+    public OpenDocument(FragmentList list, JsonLimits limits)
+    {
+        _limits = limits;
+        _text = ByteWriter.Small();
+        _list = list;
+    }
+
     /// <summary>The sizes of new fragments. Only a write needs them.</summary>
     public FragmentShape? Shape { get; init; }
 
@@ -67,6 +74,9 @@ internal sealed class OpenDocument : IDisposable
             ? FragmentBuilder.Split(text, shape, new WriteLimit(2L * context.ValueBytesMax, IsPerCommand: true))
             : null;
     }
+
+    /// <summary>Makes a read of more bytes of fragments throw a <see cref="LongReadException"/>.</summary>
+    public void LimitTurn(long bytesMax) => _list?.TurnBytesMax = bytesMax;
 
     /// <summary>Appends the entire document to a reply.</summary>
     public void WriteText(ByteWriter to)

@@ -12,7 +12,7 @@ internal sealed class FragmentList : IDisposable
 {
     private readonly StoredFragments _stored;
     private List<Piece> _pieces;
-    private long _collectedBytes;
+    private long _collectedBytes, _searchedBytes;
 
     public FragmentList(StoredFragments stored)
     {
@@ -27,6 +27,9 @@ internal sealed class FragmentList : IDisposable
 
     /// <summary>The bytes that the command has parsed or kept in order to evaluate its paths.</summary>
     public long ExaminedBytes { get; set; }
+
+    /// <summary>Collecting and searching more bytes than this throws a <see cref="LongReadException"/>.</summary>
+    public long TurnBytesMax { get; set; } = long.MaxValue;
 
     /// <summary>The span is valid until the next fragment is read.</summary>
     public ReadOnlySpan<byte> this[int rank]
@@ -64,7 +67,15 @@ internal sealed class FragmentList : IDisposable
     public void Collect(long bytes)
     {
         _collectedBytes += bytes;
+        CheckTurn();
         _stored.ReserveMemory(_collectedBytes);
+    }
+
+    /// <summary>Announces that the command is about to search bytes that it does not keep.</summary>
+    public void Search(long bytes)
+    {
+        _searchedBytes += bytes;
+        CheckTurn();
     }
 
     /// <summary>
@@ -74,9 +85,13 @@ internal sealed class FragmentList : IDisposable
     public void CollectText(long bytes)
     {
         if (bytes <= _collectedBytes)
+        {
             Collect(bytes);
-        else
-            _stored.ReserveMemoryForReply(_collectedBytes += bytes);
+            return;
+        }
+        _collectedBytes += bytes;
+        CheckTurn();
+        _stored.ReserveMemoryForReply(_collectedBytes);
     }
 
     /// <summary>Replaces the document with a tree whose stored fragments have ranks in this list.</summary>
@@ -132,6 +147,12 @@ internal sealed class FragmentList : IDisposable
             pieces[^1] = last with { Count = last.Count + piece.Count };
         else
             pieces.Add(piece with { Rank = pieces.Count == 0 ? 0 : pieces[^1].End });
+    }
+
+    private void CheckTurn()
+    {
+        if (_collectedBytes + _searchedBytes > TurnBytesMax)
+            throw new LongReadException();
     }
 
     private void Add(Fragment fragment, List<Piece> pieces)

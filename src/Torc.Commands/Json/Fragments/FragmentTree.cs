@@ -219,6 +219,7 @@ internal sealed class FragmentTree : IJsonReferences, IDisposable
         if (fragment is not { IsLoaded: false, Summary.Fragments: 1 })
             return false;
         ReadOnlySpan<byte> bytes = _list[fragment.Rank];
+        _list.Search(bytes.Length);
         Values.Limits.SpendSteps(1 + (bytes.Length / SearchedBytesPerStep));
         return bytes.IndexOf(name) < 0;
     }

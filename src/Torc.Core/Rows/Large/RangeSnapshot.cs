@@ -37,9 +37,13 @@ public abstract class RangeSnapshot : IDisposable
 
     /// <summary>
     /// Returns the elements from a rank to the end of its page, which may be beyond the range. The range has to be
-    /// <see cref="ContentRange.OfRanks"/>, in the row's own order. After a page fault, the call can be repeated.
+    /// <see cref="ContentRange.OfRanks"/>, in the row's own order. After a page fault, the call can be repeated. On a
+    /// snapshot <see cref="OfPages"/>, any one thread at a time may call it.
     /// </summary>
-    public virtual ReadOnlySpan<byte> ReadFrom(int rank) => throw new InvariantException("a sorted range has no ranks");
+    /// <param name="rank">The rank of the first element.</param>
+    /// <param name="offset">The offset of that element in the row's content.</param>
+    public virtual ReadOnlySpan<byte> ReadFrom(int rank, out long offset) =>
+        throw new InvariantException("a sorted range has no ranks");
 
     /// <summary>Goes back to the start. Call it before the first read.</summary>
     public abstract void Rewind();
@@ -56,6 +60,7 @@ public abstract class RangeSnapshot : IDisposable
     private sealed class Pages(RowKind kind, ContentSnapshot pages, ContentRange range) : RangeSnapshot
     {
         private readonly List<int> _firstRanks = [range.FirstRank]; // of the pages, as far as they have been needed
+        private readonly List<long> _offsets = [range.Start]; // of the same pages
         private int _read;
 
         public override long RetainedBytes => range.Length;
@@ -70,12 +75,18 @@ public abstract class RangeSnapshot : IDisposable
             return true;
         }
 
-        public override ReadOnlySpan<byte> ReadFrom(int rank)
+        public override ReadOnlySpan<byte> ReadFrom(int rank, out long offset)
         {
             while (_firstRanks[^1] <= rank)
-                _firstRanks.Add(_firstRanks[^1] + PackedElements.Count(kind, pages.Pieces[_firstRanks.Count - 1].Span));
+            {
+                ReadOnlySpan<byte> next = pages.Pieces[_firstRanks.Count - 1].Span;
+                _firstRanks.Add(_firstRanks[^1] + PackedElements.Count(kind, next));
+                _offsets.Add(_offsets[^1] + next.Length);
+            }
             int found = _firstRanks.BinarySearch(rank), page = found >= 0 ? found : ~found - 1;
-            return Skip(kind, pages.Pieces[page].Span, rank - _firstRanks[page]);
+            ReadOnlySpan<byte> rest = Skip(kind, pages.Pieces[page].Span, rank - _firstRanks[page]);
+            offset = _offsets[page + 1] - rest.Length;
+            return rest;
         }
 
         public override void Rewind() => _read = 0;

@@ -44,7 +44,7 @@ internal sealed class TreeRange : RangeSnapshot
     }
 
     /// <summary>Reads ahead only as far as the caller has read in order, so that a jump costs one leaf.</summary>
-    public override ReadOnlySpan<byte> ReadFrom(int rank)
+    public override ReadOnlySpan<byte> ReadFrom(int rank, out long offset)
     {
         if (rank < _lastLeaf.Rank || rank > _lastLeaf.End)
             _leavesInOrder = 0;
@@ -55,7 +55,9 @@ internal sealed class TreeRange : RangeSnapshot
             Leaf leaf = _tree.AtRank(rank);
             _leavesInOrder += rank == _lastLeaf.End ? 1 : 0;
             _lastLeaf = (leaf.Rank, leaf.Rank + leaf.Count);
-            return Skip(_tree.Layout.Kind, leaf.Packed, rank - leaf.Rank);
+            ReadOnlySpan<byte> rest = Skip(_tree.Layout.Kind, leaf.Packed, rank - leaf.Rank);
+            offset = leaf.Offset + leaf.Packed.Length - rest.Length;
+            return rest;
         }
         finally
         {

@@ -1,3 +1,4 @@
+using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Contracts;
@@ -17,10 +18,16 @@ internal sealed class ReplyCursor
     /// <summary>A request is answered within the operation timeout divided by this, with or without a piece.</summary>
     private const int WaitDivisor = 4;
 
+    /// <summary>A <see cref="SnapshotCopy"/> may take this multiple of the memory for one command.</summary>
+    private const int CopyFactor = 2;
+
+    private const int CopyBytesMax = 256 << 20;
+
     private readonly ShardForChunks _shard;
-    private readonly RangeSnapshot _snapshot;
-    private readonly ReplyProducer _producer;
+    private readonly (RowKind Kind, int Count) _row;
     private readonly ByteWriter _piece = new(0);
+    private RangeSnapshot? _snapshot; // null once the producer no longer needs it
+    private ReplyProducer _producer;
     private Phase _phase;
     private uint _number; // of the piece that is in _piece, or is being produced
     private long _readBytes; // for that piece
@@ -30,6 +37,7 @@ internal sealed class ReplyCursor
     public ReplyCursor(ShardForChunks shard, LargeRow row, ContentRange range, ReplyProducer producer)
     {
         _shard = shard;
+        _row = (row.Kind, row.Count);
         _producer = producer;
         Nodes = row.Paged is null ? null : new SnapshotNodes(shard, row, readsAhead: !range.IsReversed);
         _snapshot = Nodes is null ? RangeSnapshot.OfPages(row, range) : RangeSnapshot.OfTrees(row.Paged!, range, Nodes);
@@ -50,7 +58,9 @@ internal sealed class ReplyCursor
     /// <summary>The stored nodes of the snapshot, or null unless the row is paged.</summary>
     public SnapshotNodes? Nodes { get; }
 
-    public long RetainedBytes => _snapshot.RetainedBytes + _producer.RetainedBytes + _piece.Capacity;
+    public long RetainedBytes => (_snapshot?.RetainedBytes ?? 0) + ProducerBytes + _piece.Capacity;
+
+    public long ProducerBytes => _producer.RetainedBytes;
 
     /// <summary>When the reader last sent any request.</summary>
     public long UsedMicros { get; private set; }
@@ -63,7 +73,7 @@ internal sealed class ReplyCursor
     /// <summary>Starts any sorting before the first request, so that a command's sources are sorted at once.</summary>
     public void Prepare()
     {
-        if (_snapshot.Preparation is not null)
+        if (_snapshot!.Preparation is not null)
             BeginPiece(restarts: false);
     }
 
@@ -98,7 +108,8 @@ internal sealed class ReplyCursor
         _phase = Phase.Lost;
         if (_isProducing)
             return;
-        _snapshot.Dispose();
+        _snapshot?.Dispose();
+        _producer.Close();
         _piece.Dispose();
     }
 
@@ -128,10 +139,57 @@ internal sealed class ReplyCursor
 
     private IEnumerable<PendingIoWait> Produce(PendingIo task)
     {
-        if (_phase == Phase.Unprepared && _snapshot.Preparation is { } preparation)
+        if (_phase == Phase.Unprepared && _snapshot!.Preparation is { } preparation)
             yield return PendingIoWait.InBackground(preparation, buildsValue: true);
+        foreach (PendingIoWait wait in _producer is DeferredProducer deferred ? Compute(task, deferred) : [])
+            yield return wait;
+        foreach (PendingIoWait wait in Read(task, FillPiece))
+            yield return wait;
+        _isProducing = false;
+        AnswerWaiting();
+        if (_phase == Phase.Lost)
+            Close();
+    }
+
+    /// <summary>Replaces the producer with the result of its computation, unless the cursor is lost first.</summary>
+    private IEnumerable<PendingIoWait> Compute(PendingIo task, DeferredProducer deferred)
+    {
+        if (!_shard.Cursors.TryBeginComputation(task))
+            yield return PendingIoWait.ForPeers; // the previous computation resumes the task
+        while (_phase != Phase.Lost && _shard.Cursors.HasTooManyReplies)
+            yield return PendingIoWait.NextTickOrLogWrite;
+        for (long ticket = _shard.Computations.Take(); !_shard.Computations.Admits(ticket);)
+            yield return PendingIoWait.NextTickOrLogWrite;
+        RangeSnapshot snapshot = _snapshot!;
+        long copyBytesMax = CopyFactor * Math.Min(_shard.Paging.Cache.CommandBytesMax, CopyBytesMax / CopyFactor);
+        using var copy = new SnapshotCopy(snapshot, _row.Kind, _row.Count, PieceBytes, copyBytesMax);
+        ReplyProducer? computed = null;
+        while (computed is null && _phase != Phase.Lost)
+        {
+            IEnumerable<PendingIoWait> step =
+                Nodes is null ? InBackground(() => computed = deferred.Compute(snapshot.ReadFrom))
+                : copy.IsGrowing ? Read(task, copy.Step).Append(PendingIoWait.Yield)
+                : copy.HasOverflowed ? Read(task, () => computed = deferred.Compute(copy.ReadFrom), blocks: true)
+                : InBackground(() => computed = copy.TryCompute(deferred));
+            foreach (PendingIoWait wait in step)
+                yield return wait;
+        }
+        _shard.Computations.Return();
+        _shard.Cursors.EndComputation();
+        _producer = computed ?? deferred;
+        if (_producer.NeedsSnapshot)
+            yield break;
+        snapshot.Dispose();
+        _snapshot = null;
+
+        static PendingIoWait[] InBackground(Action work) => [PendingIoWait.InBackground(work, buildsValue: true)];
+    }
+
+    /// <summary>Runs an action that reads the snapshot, and repeats it after fetching any missing nodes.</summary>
+    private IEnumerable<PendingIoWait> Read(PendingIo task, Action read, bool blocks = false)
+    {
         Nodes?.TrimFetched();
-        while (FillPiece() is { } fault)
+        while (_phase != Phase.Lost && TryRead(read, blocks) is { } fault)
         {
             bool isCold = fault.Fault == PageFault.Cold; // otherwise a leaf's edits do not fit its stored form
             foreach (PendingIoWait wait in isCold ? Nodes!.Fetch(task, fault.Nodes) : [])
@@ -139,22 +197,17 @@ internal sealed class ReplyCursor
             if (!isCold || !Nodes!.HasFetched(fault.Nodes[0]))
                 _phase = Phase.Lost;
         }
-        _isProducing = false;
-        AnswerWaiting();
-        if (_phase == Phase.Lost)
-            Close();
     }
 
-    /// <summary>Returns the page fault if a node has to be fetched before the piece can continue.</summary>
-    private PageFaultException? FillPiece()
+    /// <summary>Returns the page fault if a node has to be fetched before the action can continue.</summary>
+    private PageFaultException? TryRead(Action read, bool blocks)
     {
         NodeCache cache = _shard.Paging.Cache;
         NodeAccess outer = cache.Access;
-        cache.Access = Nodes?.Access ?? outer;
+        cache.Access = Nodes is null ? outer : Nodes.Access with { MayFault = !blocks };
         try
         {
-            while (_phase < Phase.Ended && _piece.Length < PieceBytes && _readBytes < (long)ReadFactor * PieceBytes)
-                Step();
+            read();
             return null;
         }
         catch (PageFaultException fault)
@@ -168,18 +221,24 @@ internal sealed class ReplyCursor
         }
     }
 
+    private void FillPiece()
+    {
+        while (_phase < Phase.Ended && _piece.Length < PieceBytes && _readBytes < (long)ReadFactor * PieceBytes)
+            Step();
+    }
+
     private void Step()
     {
         if (_phase is Phase.Unprepared or Phase.Beginning)
         {
-            _snapshot.Rewind();
+            _snapshot?.Rewind();
             _phase = _phase == Phase.Unprepared && _producer.NeedsMeasuring ? Phase.Measuring : Phase.Writing;
             if (_phase == Phase.Writing)
                 _producer.Begin(_piece);
             return;
         }
-        ReadOnlySpan<byte> packed = _producer.NextRank is { } rank ? _snapshot.ReadFrom(rank) : default;
-        bool hasMore = !packed.IsEmpty || _snapshot.TryRead(out packed);
+        ReadOnlySpan<byte> packed = _producer.NextRank is { } rank ? _snapshot!.ReadFrom(rank, out _) : default;
+        bool hasMore = !packed.IsEmpty || _snapshot is null || _snapshot.TryRead(out packed);
         _readBytes += packed.Length;
         if (_phase == Phase.Measuring)
         {

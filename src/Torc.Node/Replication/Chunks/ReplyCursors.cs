@@ -18,10 +18,32 @@ internal sealed class ReplyCursors(ShardForChunks shard, Func<ulong> actor)
     private const int CountMax = 4_096;
 
     private readonly OrderedDictionary<ulong, ReplyCursor> _open = [];
+    private readonly Queue<PendingIo> _computations = new(); // the first is running, and the others wait for it
 
     public int Count => _open.Count;
 
     public long OpenedTotal { get; private set; }
+
+    /// <summary>Whether unsent replies hold so much memory that the next computation has to wait.</summary>
+    public bool HasTooManyReplies => _open.Values.Sum(static cursor => cursor.ProducerBytes)
+        > Math.Max(shard.Paging.Memory.BytesMax, shard.Options.Paging.CommandBytesMin);
+
+    /// <summary>
+    /// Queues the task of a <see cref="DeferredProducer"/>. They run one at a time, because each needs much memory.
+    /// Returns false if the task has to wait until it is resumed.
+    /// </summary>
+    public bool TryBeginComputation(PendingIo task)
+    {
+        _computations.Enqueue(task);
+        return _computations.Count == 1;
+    }
+
+    public void EndComputation()
+    {
+        _computations.Dequeue();
+        if (_computations.TryPeek(out PendingIo? next))
+            next.Start();
+    }
 
     /// <summary>Takes a snapshot of a row, and writes the handle of its cursor as the request's reply.</summary>
     public void Open(Request request, in RowView row, ContentRange range, ReplyProducer producer, ByteWriter reply)

@@ -36,6 +36,7 @@ internal sealed class ShardForChunks(Shard shard) : ShardCore(shard)
 
     // Shared by all shards of the node.
     public TransactionMemory TransactionMemory => Shard.Node.TransactionMemory; // the budget for large loaded values
+    public ComputationTickets Computations => Shard.Node.Computations; // limits how many replies are computed at once
     public int ShardOf(int partition) => Shard.Node.ShardOf(partition);
     public bool ShouldThrottle(long bytes) => Shard.Node.MemoryBrake(bytes); // true above the process's memory limit
 

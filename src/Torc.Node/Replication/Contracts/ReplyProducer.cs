@@ -15,6 +15,9 @@ internal abstract class ReplyProducer
     /// </summary>
     public virtual int? NextRank => null;
 
+    /// <summary>False if the producer has the entire reply, and is given empty parts until it needs no more.</summary>
+    public virtual bool NeedsSnapshot => true;
+
     /// <summary>The memory that the producer holds between two parts, if that can be significant.</summary>
     public virtual long RetainedBytes => 0;
 
@@ -30,6 +33,11 @@ internal abstract class ReplyProducer
     public abstract bool Write(ReadOnlySpan<byte> packed, ByteWriter to);
 
     public virtual void End(ByteWriter to)
+    {
+    }
+
+    /// <summary>Called when the reader can no longer start over.</summary>
+    public virtual void Close()
     {
     }
 }

@@ -7,13 +7,23 @@ using Torc.Tests.Node.Replication.Paging;
 
 namespace Torc.Tests.Commands.Documents;
 
-/// <summary>Compares streamed replies of JSON.GET with those inside MULTI, which are built in one piece.</summary>
+/// <summary>Compares streamed replies of JSON reads with those inside MULTI, which are built in one piece.</summary>
 public sealed class StreamedJsonTests
 {
     private static readonly string[] Reads =
     [
         "JSON.GET k", "JSON.GET k .", "JSON.GET k $", "JSON.GET k .items", "JSON.GET k $.users", "JSON.GET k $..text",
         "JSON.GET k INDENT -- NEWLINE | SPACE _", "JSON.GET k INDENT - NEWLINE | $.users", "JSON.GET k SPACE _ .text",
+    ];
+
+    /// <summary>These examine too much for one turn. The last ones end in an error, or in one long value.</summary>
+    private static readonly string[] LongReads =
+    [
+        "JSON.GET k $.*", "JSON.GET k $.users.*.u1", "JSON.GET k $.users[?(@==7||@.u2>500)]", "JSON.GET k $..u3",
+        "JSON.GET k $..*", "JSON.GET k $..absent", "JSON.GET k .items .text", "JSON.GET k $.n $.users $.items[::-1]",
+        "JSON.GET k INDENT - NEWLINE | $.*", $"JSON.GET k SPACE {new string('_', 33)}", "JSON.TYPE k $..*",
+        "JSON.STRLEN k $..*", "JSON.OBJKEYS k .users", "JSON.OBJLEN k $..*", "JSON.ARRLEN k $..*", "JSON.RESP k",
+        "JSON.ARRINDEX k $..* true", "JSON.GET k .users .absent", "JSON.GET k $..users",
     ];
 
     [Theory]
@@ -40,19 +50,82 @@ public sealed class StreamedJsonTests
         cluster.OpenCursors.ShouldBe(0);
     }
 
+    /// <summary>With little memory, the copy of a paged document overflows, and the shard does the read.</summary>
+    [Theory]
+    [InlineData(ValueForm.MemoryOnly, 0)]
+    [InlineData(ValueForm.Pages, 0)]
+    [InlineData(ValueForm.Paged, 4 << 20)]
+    [InlineData(ValueForm.Paged, 64 << 10)]
+    public void A_long_read_equals_the_read_in_one_turn(ValueForm form, int memoryBytes)
+    {
+        StreamingCluster cluster = Start(form, nodes: 3);
+        foreach (string protocol in (string[])["2", "3"])
+        {
+            cluster.ClientNode = protocol == "2" ? 1 : 2;
+            cluster.Ask("HELLO", protocol);
+            string[] reads = [.. LongReads, .. protocol == "3" ? ["JSON.GET k FORMAT EXPAND $"] : (string[])[]];
+            SetMemory(64 << 20);
+            string[] expected = Array.ConvertAll(reads, cluster.AskInMulti);
+            SetMemory(memoryBytes);
+            long copyBytesMax = 2 * Math.Min(cluster.Loop.ShardOf(0).Paging.Cache.CommandBytesMax, int.MaxValue);
+            (cluster.Loop.RowOf(0, "k")!.Length > copyBytesMax).ShouldBe(memoryBytes == 64 << 10);
+            foreach ((string read, string reply) in reads.Zip(expected))
+                cluster.AskStreamed(read).ShouldBe(reply, read);
+        }
+
+        cluster.Loop.Elapse(9_000);
+        cluster.OpenCursors.ShouldBe(0);
+
+        void SetMemory(int bytes)
+        {
+            for (int node = 0; node < cluster.Nodes && form == ValueForm.Paged; node++)
+            {
+                cluster.Loop.MakeCold(node, new SeededRandom(7), missChance: 0.5);
+                cluster.Loop.Elapse(100);
+                cluster.Loop.ShardOf(node).Eviction.BytesMax = bytes;
+            }
+            cluster.Loop.Elapse(1_200);
+        }
+    }
+
     [Theory]
     [InlineData(ValueForm.Pages)]
     [InlineData(ValueForm.Paged)]
-    public void A_slow_client_gets_one_version_while_the_document_is_changed_and_deleted(ValueForm form)
+    public void Long_reads_that_wait_for_each_other_do_not_see_a_later_write(ValueForm form)
+    {
+        StreamingCluster cluster = Start(form, nodes: 3);
+        string[] reads = ["JSON.GET k $..u3", "JSON.GET k $.users.*", "JSON.TYPE k $..*"];
+        string[] expected = Array.ConvertAll(reads, cluster.AskInMulti);
+
+        for (int node = 0; node < reads.Length; node++)
+            cluster.Loop[node].SendPipelined(reads[node], node == 0 ? "JSON.SET k .n 2" : "PING");
+        cluster.Loop.Elapse(2_000);
+
+        for (int node = 0; node < reads.Length; node++)
+        {
+            cluster.ClientNode = node;
+            cluster.Resume().ShouldBe(expected[node] + (node == 0 ? "+OK\r\n" : "+PONG\r\n"));
+        }
+        cluster.ClientNode = 0;
+        cluster.Client.SendPipelined(reads[0], "JSON.DEL k .users", "DEL k");
+        cluster.Resume().ShouldBe(expected[0] + ":1\r\n:1\r\n");
+    }
+
+    [Theory]
+    [InlineData(ValueForm.Pages, "JSON.GET k $")]
+    [InlineData(ValueForm.Paged, "JSON.GET k $")]
+    [InlineData(ValueForm.Pages, "JSON.GET k $.*")]
+    [InlineData(ValueForm.Paged, "JSON.GET k $.*")]
+    public void A_slow_client_gets_one_version_while_the_document_is_changed_and_deleted(ValueForm form, string read)
     {
         StreamingCluster cluster = Start(form, nodes: 3);
         cluster.Loop.MakeCold(0, new SeededRandom(7), missChance: 0.5);
         cluster.Loop.Elapse(100);
         cluster.Loop.ShardOf(0).Eviction.BytesMax = 4 << 20; // leaves room for the snapshot
         cluster.Ask("JSON.SET k .users.late 1").ShouldBe("+OK\r\n");
-        string expected = cluster.AskInMulti("JSON.GET k $");
+        string expected = cluster.AskInMulti(read);
 
-        cluster.SendAndStall("JSON.GET k $");
+        cluster.SendAndStall(read);
         foreach (string write in (string[])["JSON.SET k .users.u700 0", "JSON.ARRTRIM k .items 9 99",
             "JSON.STRAPPEND k .text \"more\"", "JSON.DEL k .users", "DEL k"])
         {
@@ -66,15 +139,17 @@ public sealed class StreamedJsonTests
     }
 
     [Theory]
-    [InlineData(ValueForm.Pages)]
-    [InlineData(ValueForm.Paged)]
-    public void Another_replica_continues_the_text(ValueForm form)
+    [InlineData(ValueForm.Pages, "JSON.GET k")]
+    [InlineData(ValueForm.Paged, "JSON.GET k")]
+    [InlineData(ValueForm.Pages, "JSON.GET k $.*")]
+    [InlineData(ValueForm.Paged, "JSON.GET k $.*")]
+    public void Another_replica_continues_the_text(ValueForm form, string read)
     {
         StreamingCluster cluster = Start(form, nodes: 4);
         cluster.Ask("EXPIRE k 9000").ShouldBe(":1\r\n");
         cluster.AvoidReplicasOf("k");
-        string expected = cluster.AskInMulti("JSON.GET k");
-        cluster.SendAndStall("JSON.GET k", "PING");
+        string expected = cluster.AskInMulti(read);
+        cluster.SendAndStall(read, "PING");
 
         cluster.Loop.Kill(cluster.Client.ReplicasOf("k").Single(node => cluster.Loop.ShardOf(node).Cursors.Count == 1));
 
@@ -86,8 +161,8 @@ public sealed class StreamedJsonTests
     {
         StreamingCluster cluster = Start(ValueForm.Pages, nodes: 1);
 
-        foreach (string read in (string[])["JSON.GET k $.*", "JSON.GET k .items .text", "JSON.GET k .users.u1",
-            "JSON.GET k .absent", "JSON.MGET k absent $", $"JSON.GET k SPACE {new string('_', 33)}"])
+        foreach (string read in (string[])["JSON.GET k $.items[3:5]", "JSON.GET k .n .users.u1", "JSON.TYPE k $.*",
+            "JSON.GET k .absent", "JSON.MGET k absent $", "JSON.DEBUG MEMORY k $..*"])
             cluster.Ask(read).ShouldBe(cluster.AskInMulti(read), read);
 
         cluster.Loop.ShardOf(0).Cursors.OpenedTotal.ShouldBe(0);
