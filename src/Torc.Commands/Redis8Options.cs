@@ -11,11 +11,12 @@ namespace Torc.Commands;
 internal static class Redis8Options
 {
     /// <summary>Returns false and writes an error if some node may not know the feature.</summary>
-    public static bool CheckClusterLevel(Request request, string feature, ByteWriter reply)
+    public static bool CheckClusterLevel(
+        Request request, string feature, ByteWriter reply, byte level = ClusterLevel.Redis8)
     {
-        if (request.Session?.View.Map is not { Level: < ClusterLevel.Redis8 } map)
+        if (request.Session?.View.Map is not { } map || map.Level >= level)
             return true;
-        reply.LimitError($"ERR {feature} requires cluster level {ClusterLevel.Redis8}, but the cluster is at level "
+        reply.LimitError($"ERR {feature} requires cluster level {level}, but the cluster is at level "
             + $"{map.Level}; upgrade all nodes or raise cluster-level-max");
         return false;
     }

@@ -21,6 +21,8 @@ internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
     /// <summary>A block of zeros in LZF: one literal zero, and a reference that repeats it.</summary>
     private static ReadOnlySpan<byte> LzfEmptyBlock => [0, 0, 0xE0, BlockBytes - 10, 0];
 
+    public override bool IsOpaque => true;
+
     public override bool CheckClusterLevel(Request request, ReadOnlySpan<byte> value, ByteWriter reply) =>
         Redis8Options.CheckClusterLevel(request, "restoring a Bloom filter", reply);
 

@@ -21,7 +21,7 @@ internal sealed class ChangeFormat : IChangeFormat
     public ChangeValues Describe(in ValueChange change, FeedValues wanted, int bytesMax)
     {
         RowKind kind = change.After.Kind;
-        if (change.IsReplacement || kind != change.Before.Kind || IsScalar(kind) || kind == RowKind.Bloom)
+        if (change.IsReplacement || kind != change.Before.Kind || IsScalar(kind) || IsOpaque(kind))
         {
             return new ChangeValues(
                 wanted.HasFlag(FeedValues.Old) ? FormatFullValue(change.Before, change.BeforeMs, isNew: false, bytesMax) : [],
@@ -39,6 +39,8 @@ internal sealed class ChangeFormat : IChangeFormat
     }
 
     private static bool IsScalar(RowKind kind) => kind.VisibleKind() is RowKind.String or RowKind.Json;
+
+    private static bool IsOpaque(RowKind kind) => DataTypes.Find(kind) is { IsOpaque: true };
 
     private static ChangeValues Describe(RowKind kind, ElementDifference difference, FeedValues wanted)
     {
@@ -66,15 +68,12 @@ internal sealed class ChangeFormat : IChangeFormat
         return old.FindAll(element => !byName.ContainsKey(element.Name));
     }
 
-    /// <summary>
-    /// Formats an entire value. Returns null if it is too large, or is a Bloom filter, whose bits are of no use to a
-    /// consumer.
-    /// </summary>
+    /// <summary>Formats an entire value. Returns null if it is too large or opaque.</summary>
     private static byte[]? FormatFullValue(in RowView row, long wallMs, bool isNew, int bytesMax)
     {
         if (row.Kind == RowKind.None)
             return [];
-        if (row.Kind == RowKind.Bloom || !row.IsLoaded || row.ValueLength > bytesMax)
+        if (IsOpaque(row.Kind) || !row.IsLoaded || row.ValueLength > bytesMax)
             return null;
         if (row.Kind == RowKind.JsonFragments)
             return FormatFragments(row, isNew, bytesMax);

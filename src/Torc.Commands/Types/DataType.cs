@@ -32,6 +32,9 @@ internal abstract class DataType(RowKind kind, string name)
     /// <summary>How map-reduce scripts see a value; null if they ignore this type.</summary>
     public virtual MappedKind? MapReduceKind => null;
 
+    /// <summary>Whether feed entries leave out the value, because it is of no use to a consumer.</summary>
+    public virtual bool IsOpaque => false;
+
     /// <summary>The encoding that Redis 7.2 would use for such a value with its default settings.</summary>
     public virtual ReadOnlySpan<byte> EncodingOf(scoped in RowView row, long wallMs) => "raw"u8;
 

@@ -142,7 +142,7 @@ public ref struct ElementReader
 
     /// <summary>Whether elements of this kind have unique names. Other elements are addressed only by rank.</summary>
     internal static bool HasUniqueNames(RowKind kind) =>
-        kind is not (RowKind.List or RowKind.Suggestions or RowKind.Series or RowKind.Bloom or RowKind.JsonFragments);
+        !kind.IsPlainList() && kind is not (RowKind.Series or RowKind.Bloom);
 
     /// <summary>Whether a packed hash has any unexpired field. The header of an indexed hash is enough.</summary>
     public static bool HasLiveField(ReadOnlySpan<byte> packed, long wallMs) =>

@@ -24,7 +24,7 @@ namespace Torc.Core.Rows;
 /// |        | cell version     |                |         | tombstone              |        |
 /// +--------+------------------+----------------+---------+------------------------+--------+
 ///  cell flags:  bits 0-2 kind of the cell     bit 3 tombstone
-///               bits 4-5 version: 0 = max, 1 = base version, 2 explicit     bit 6 adds 8 to the kind
+///               bits 4-5 version: 0 = max, 1 = base version, 2 explicit     bits 6-7 times 8 are added to the kind
 ///  version:     timestamp u64, actor (the writing process) u64
 ///  extension:   a varint. If odd, it is kind * 2 + 1, for a kind above 7. If even, it is flags * 8 + marks * 2,
 ///               for a string with memcached attributes, and a nonzero CAS u64 follows.
@@ -58,8 +58,10 @@ internal static class RowCodec
     /// <summary>In the kind bits of the flags, this value means that the extension holds the actual kind.</summary>
     private const int ExtendedKind = (int)RowKind.Counter; // free for this use, because only cells have that kind
 
-    private const int FirstHighKind = KindMask + 1, LastKind = (int)RowKind.JsonFragments;
-    private const byte CellHighKind = 0x40;
+    private const int FirstHighKind = KindMask + 1, LastKind = (int)RowKind.Array;
+
+    /// <summary>The flags of a cell hold bits 3 and 4 of its kind in bits 6 and 7.</summary>
+    private const int CellHighKind = 0xC0, CellHighKindShift = 3;
 
     /// <summary>The width of the marks, which are memcached's stale and recache flags.</summary>
     private const int MarkBits = 2;
@@ -98,7 +100,7 @@ internal static class RowCodec
     public static void WriteCell(ByteWriter to, scoped in RowHead head, scoped in RowCell cell)
     {
         int tag = cell.Version == head.Max ? CellAtMax : cell.Version == head.Base ? CellAtBase : CellExplicit;
-        to.WriteByte((byte)(((int)cell.Kind & KindMask) | ((int)cell.Kind >= FirstHighKind ? CellHighKind : 0)
+        to.WriteByte((byte)(((int)cell.Kind & KindMask) | (((int)cell.Kind << CellHighKindShift) & CellHighKind)
             | (cell.IsTombstone ? CellTombstone : 0) | tag << CellTagShift));
         if (tag == CellExplicit)
             WriteVersion(to, cell.Version);
@@ -181,7 +183,7 @@ internal static class RowCodec
     public static bool TryReadCell(scoped ref ByteReader from, scoped in RowHead head, out RowCell cell)
     {
         byte flags = from.ReadByte();
-        var kind = (RowKind)((flags & KindMask) + ((flags & CellHighKind) != 0 ? FirstHighKind : 0));
+        var kind = (RowKind)((flags & KindMask) | ((flags & CellHighKind) >> CellHighKindShift));
         int tag = (flags & ~CellHighKind) >> CellTagShift;
         bool isTombstone = (flags & CellTombstone) != 0;
         Version version = tag switch

@@ -42,10 +42,22 @@ public enum RowKind : byte
 
     /// <summary>A large JSON document, in fragments that are packed as a list. It requires cluster level 10.</summary>
     JsonFragments = 13,
+
+    /// <summary>This kind and all later ones are packed as a list, can be paged, and require cluster level 10.</summary>
+    Cuckoo = 14,
+    CountMinSketch = 15,
+    TopK = 16,
+    TDigest = 17,
+    VectorSet = 18,
+    Array = 19,
 }
 
 public static class RowKinds
 {
     /// <summary>The type as clients see it, which is the same for both forms of a JSON document.</summary>
     public static RowKind VisibleKind(this RowKind kind) => kind == RowKind.JsonFragments ? RowKind.Json : kind;
+
+    /// <summary>Whether the engine treats the kind as a plain list, whose elements only its commands understand.</summary>
+    public static bool IsPlainList(this RowKind kind) =>
+        kind is RowKind.List or RowKind.Suggestions or >= RowKind.JsonFragments;
 }

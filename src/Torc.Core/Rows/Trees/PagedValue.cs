@@ -63,9 +63,8 @@ public abstract class PagedValue
 
     private long DraftBytes => DirtyBytes - (_dirtyBeforeDraft ?? DirtyBytes);
 
-    public static bool Supports(RowKind kind) => kind
-        is RowKind.Hash or RowKind.Set or RowKind.SortedSet or RowKind.List or RowKind.Stream or RowKind.Series
-        or RowKind.JsonFragments or RowKind.Suggestions;
+    public static bool Supports(RowKind kind) => kind.IsPlainList()
+        || kind is RowKind.Hash or RowKind.Set or RowKind.SortedSet or RowKind.Stream or RowKind.Series;
 
     /// <summary>
     /// Whether an edit fits the value. Its new nodes must also fit the limit for one command, unless it can be applied

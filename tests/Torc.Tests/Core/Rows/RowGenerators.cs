@@ -15,7 +15,8 @@ internal static class RowGenerators
     private static readonly RowKind[] Collections =
     [
         RowKind.Hash, RowKind.Set, RowKind.SortedSet, RowKind.List, RowKind.Counter, RowKind.Stream, RowKind.Json,
-        RowKind.Suggestions, RowKind.Series, RowKind.Bloom, RowKind.JsonFragments,
+        RowKind.Suggestions, RowKind.Series, RowKind.Bloom, RowKind.JsonFragments, RowKind.Cuckoo,
+        RowKind.CountMinSketch, RowKind.TopK, RowKind.TDigest, RowKind.VectorSet, RowKind.Array,
     ];
 
     /// <summary>

@@ -84,7 +84,8 @@ public sealed class RowViewTests
         Enum.GetValues<RowKind>().Select(kind => $"{kind} {(int)kind}").ShouldBe(
         [
             "None 0", "String 1", "Hash 2", "Set 3", "SortedSet 4", "List 5", "Counter 6", "Stream 7", "Json 8",
-            "Suggestions 9", "Series 10", "Sibling 11", "Bloom 12", "JsonFragments 13",
+            "Suggestions 9", "Series 10", "Sibling 11", "Bloom 12", "JsonFragments 13", "Cuckoo 14",
+            "CountMinSketch 15", "TopK 16", "TDigest 17", "VectorSet 18", "Array 19",
         ]);
 
     [Fact]
