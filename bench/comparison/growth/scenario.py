@@ -59,7 +59,7 @@ class Subject:
         """Redis builds a value without its feed or index if it lacks that feature."""
         for reply in [] if self.error else self.client.pipeline(commands):
             if (error := first_error(reply)) and not error.startswith(MISSING_COMMAND):
-                self.error = f"while building: {error}"
+                self.error = self.error or f"while building: {error}"
 
     def call(self, case: Case, count: int) -> float | str:
         """Returns the milliseconds that the measured steps took, or an error."""
