@@ -1,51 +1,24 @@
 using Torc.Commands.Search.Indexes;
 using Torc.Node.Clients.Plans;
-using Torc.Node.Clients.ScatterGather;
 using Torc.Search.Aggregates;
-using Torc.Search.Running;
 
 namespace Torc.Commands.Search;
 
-/// <summary>
-/// FT.AGGREGATE: runs the remaining pipeline stages on this node and writes the reply, yielding between steps.
-/// </summary>
-internal sealed class AggregatePlan() : QueryPlan(AggregateQuery.TryParse)
+/// <summary>FT.AGGREGATE: returns all rows of the pipeline, or the first batch of a cursor.</summary>
+internal sealed class AggregatePlan() : PipelinePlan(AggregateQuery.TryParse)
 {
     /// <summary>
     /// Limits cursor IDs to 53 bits, so that clients that store numbers as doubles read them exactly.
     /// </summary>
     private const long IdMask = (1L << 53) - 1;
 
-    private AggregateMerge? _merge;
     private RowsReply? _rows;
-    private int _pauseRequest;
 
-    public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
-    {
-        if (_merge is null)
-            base.OnReply(context, part, reply);
-        else if (part == _pauseRequest && IsInTime(context))
-            Advance(context);
-    }
+    protected override AggregateMerge BeginMerge(PlanContext context) => ((AggregatePartial)Merged).Finish();
 
-    protected override void OnGathered(PlanContext context)
-    {
-        _merge = ((AggregatePartial)Merged).Finish();
-        Advance(context);
-    }
+    protected override bool TryWriteReply(PlanContext context) => _rows!.TryWrite(context);
 
-    private void Advance(PlanContext context)
-    {
-        StepOutcome outcome = _rows is null ? _merge!.Step() : StepOutcome.Done;
-        if (outcome == StepOutcome.Failed)
-            Fail(context, _merge!.Error!);
-        else if (outcome == StepOutcome.Done && _rows is null)
-            BeginReply(context, _merge!.Result!);
-        if (!context.Finished && _rows?.TryWrite(context) != true)
-            _pauseRequest = TaskCommand.Pause(context);
-    }
-
-    private void BeginReply(PlanContext context, AggregateResult result)
+    protected override void BeginReply(PlanContext context, AggregateResult result)
     {
         IndexOptions options = context.Session.Node.Options.Search;
         var query = (AggregateQuery)ParsedQuery;

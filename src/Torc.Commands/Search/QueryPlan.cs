@@ -73,7 +73,7 @@ internal class QueryPlan(IndexQueryParser parse) : CommandPlan
         context.Finish();
     }
 
-    private double MsSinceStart(PlanContext context) => (context.Session.Now.MonotonicMicros - _startedMicros) / (double)Instant.MicrosPerMs;
+    protected double MsSinceStart(PlanContext context) => (context.Session.Now.MonotonicMicros - _startedMicros) / (double)Instant.MicrosPerMs;
 
     private void Begin(PlanContext context, bool isKnownToBeBuilt = false)
     {

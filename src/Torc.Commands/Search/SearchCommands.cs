@@ -6,6 +6,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 using Torc.Search.Aggregates;
 using Torc.Search.Definitions;
+using Torc.Search.Hybrid;
 using Torc.Search.Requests;
 using Torc.Search.Running;
 
@@ -66,6 +67,20 @@ internal static class SearchCommands
             + "[WITHCURSOR [COUNT count]] [option ...]",
             "Groups, reduces and sorts the documents that match a query, at the connection's read level.",
             AggregateQuery.TryParse, filtersDocuments: true) with { MakePlan = static () => new AggregatePlan() },
+        MakeQuery(
+            "ft.hybrid", -7,
+            "index SEARCH query [SCORER scorer] [YIELD_SCORE_AS name] VSIM @field $vector "
+            + "[KNN count K k [EF_RUNTIME ef] | RANGE count RADIUS radius] [FILTER query] [YIELD_SCORE_AS name] "
+            + "[COMBINE <RRF | LINEAR> count option value [option value ...]] [NOSORT] [step ...] "
+            + "PARAMS count name value [name value ...] [TIMEOUT milliseconds]",
+            "Fuses the rankings of a text search and a vector search, at the connection's read level, and passes "
+                + "the documents through the steps of FT.AGGREGATE.",
+            HybridQuery.TryParseOnReplica, filtersDocuments: true) with
+        {
+            MakePlan = static () => new HybridPlan(),
+            MinClusterLevel = ClusterLevel.HybridQueries,
+            Since = "8.4.0",
+        },
         MakeQuery("ft.profile", -5, "index <SEARCH | AGGREGATE> [LIMITED] QUERY query [option ...]",
             "Runs a search or aggregation and reports its cost along with the result.", TryParseProfile, filtersDocuments: true),
         MakeQuery("ft.mget", -3, "index doc-id [doc-id ...]",

@@ -362,6 +362,9 @@ public static class ClusterLevel
     /// <summary>From this level on anti-entropy can ask a peer for the digests of many partitions at once.</summary>
     public const byte PartitionDigests = 10;
 
+    /// <summary>From this level on a shard can run its part of an FT.HYBRID.</summary>
+    public const byte HybridQueries = 10;
+
     /// <summary>From this level on there are arrays, vector sets, cuckoo filters and sketches.</summary>
     public const byte Redis8Types = 10;
 

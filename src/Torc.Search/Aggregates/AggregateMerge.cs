@@ -20,21 +20,24 @@ public sealed class AggregateMerge
     private readonly Value[] _row;
     private readonly Queue<Value[]> _results = [];
     private ReadOnlyMemory<byte> _unread;
-    private RowStore _from;
+    private RowSource _from;
     private RowStore? _to;
     private long _filtered, _resultBytes;
 
     /// <summary>The index of the current stage, or 0 while the partial results are being merged.</summary>
     private int _stage;
 
-    internal AggregateMerge(Pipeline pipeline, IEnumerable<ReadOnlyMemory<byte>> partials, AggregateLimits limits, ulong seed)
+    /// <param name="newInput">Creates the rows of the first stage, if they do not come from partial results.</param>
+    internal AggregateMerge(
+        Pipeline pipeline, IEnumerable<ReadOnlyMemory<byte>> partials, AggregateLimits limits, ulong seed,
+        Func<Budget, RowSource>? newInput = null)
     {
         _pipeline = pipeline;
         _partials = new Queue<ReadOnlyMemory<byte>>(partials);
         _budget = new Budget(limits);
         _random = new SeededRandom(seed);
         _row = new Value[pipeline.SlotCount];
-        _from = pipeline.Stages[0].NewStore!(_budget, _random);
+        _from = newInput?.Invoke(_budget) ?? pipeline.Stages[0].NewStore!(_budget, _random);
     }
 
     /// <summary>The reply for the client after <see cref="StepOutcome.Failed"/>.</summary>
@@ -65,7 +68,7 @@ public sealed class AggregateMerge
         if (_unread.IsEmpty)
             return;
         var reader = new ByteReader(_unread.Span);
-        _from.MergeNext(ref reader, isFirst);
+        ((RowStore)_from).MergeNext(ref reader, isFirst);
         _budget.AddWorkForBytes(_unread.Length - reader.Remaining);
         if (reader.Failed || reader.Remaining == _unread.Length)
             _budget.Fail("another node sent an invalid partial aggregate: run the command again");

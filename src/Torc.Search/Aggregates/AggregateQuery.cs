@@ -44,10 +44,7 @@ public sealed class AggregateQuery : IndexQuery
 
     public override Partial? Decode(ReadOnlySpan<byte> bytes) => AggregatePartial.Decode(this, bytes);
 
-    internal override IndexQuery WithStrictFields() => Pipeline.UnloadedField is { } name
-        ? throw new SearchException($"ERR Property `{name}` not loaded nor in pipeline: name it in LOAD or declare "
-            + "it SORTABLE, because search-strict-fields is set")
-        : this;
+    internal override IndexQuery WithStrictFields() => Pipeline.UnloadedFieldError() is { } error ? throw error : this;
 
     protected internal override Collector NewCollector() => new AggregateCollector(this);
 
@@ -55,7 +52,7 @@ public sealed class AggregateQuery : IndexQuery
     {
         var arguments = new ArgumentReader(command, Profile.QueryArgumentIndex(command));
         ReadOnlySpan<byte> text = arguments.Bytes("a query");
-        var clauses = new Clauses(arguments);
+        var clauses = Clauses.OfAggregate(arguments);
         clauses.Options.Apply(limits);
         return new AggregateQuery(definition, Query.Parse(definition, text, clauses.Options), clauses, limits);
     }

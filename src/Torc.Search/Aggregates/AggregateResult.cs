@@ -69,6 +69,14 @@ public sealed class AggregateResult
         return true;
     }
 
+    /// <summary>Writes the next few rows as plain maps, as FT.HYBRID does. Returns true if no rows remain.</summary>
+    internal bool WriteMapsStep(ByteWriter to, RespProtocol protocol)
+    {
+        for (int start = to.Length; _rows.Count > 0 && to.Length - start < StepBytes;)
+            WriteMap(to, protocol, _rows.Dequeue());
+        return _rows.Count == 0;
+    }
+
     private void WriteHead(ByteWriter to, RespProtocol protocol, int count)
     {
         if (protocol == RespProtocol.Resp2)
@@ -93,12 +101,17 @@ public sealed class AggregateResult
             to.MapHeader(2, protocol);
             to.SimpleString("extra_attributes"u8);
         }
-        to.MapHeader(WritePairs(null, protocol, row), protocol);
-        WritePairs(to, protocol, row);
+        WriteMap(to, protocol, row);
         if (protocol == RespProtocol.Resp2)
             return;
         to.SimpleString("values"u8);
         to.ArrayHeader(0);
+    }
+
+    private void WriteMap(ByteWriter to, RespProtocol protocol, Value[] row)
+    {
+        to.MapHeader(WritePairs(null, protocol, row), protocol);
+        WritePairs(to, protocol, row);
     }
 
     /// <summary>

@@ -19,10 +19,16 @@ internal sealed class ArgumentReader(CommandBuffer command, int first)
 
     public ReadOnlySpan<byte> Peek => AtEnd ? default : command[Position];
 
+    /// <summary>The number of arguments that have not been read.</summary>
+    public int Remaining => command.Count - Position;
+
+    /// <summary>Whether the next argument equals the word, ignoring case.</summary>
+    public bool IsAt(string word) => !AtEnd && Ascii.EqualsIgnoreCase(command[Position], word);
+
     /// <summary>Consumes the next argument if it equals the word, ignoring case.</summary>
     public bool Take(string word)
     {
-        if (AtEnd || !Ascii.EqualsIgnoreCase(command[Position], word))
+        if (!IsAt(word))
             return false;
         Position++;
         return true;

@@ -8,6 +8,16 @@ internal abstract record Clause
 {
     /// <summary>Multiplies the clause's contribution to the score.</summary>
     public double Weight { get; init; } = 1;
+
+    /// <summary>Whether the condition holds for this clause or for any clause below it.</summary>
+    public bool Contains(Func<Clause, bool> condition) => condition(this) || this switch
+    {
+        AndClause all => all.Children.Any(child => child.Contains(condition)),
+        OrClause any => any.Children.Any(child => child.Contains(condition)),
+        NotClause negation => negation.Child.Contains(condition),
+        OptionalClause optional => optional.Child.Contains(condition),
+        _ => false,
+    };
 }
 
 internal sealed record AllClause : Clause;

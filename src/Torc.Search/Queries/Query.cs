@@ -38,6 +38,8 @@ public sealed class Query
     /// </summary>
     internal List<(TermsClause Clause, double Weight)> ScoredClauses { get; } = [];
 
+    internal bool HasVectorClause => Knn is not null || Root.Contains(static clause => clause is VectorRangeClause);
+
     internal Language Language => Options.Language ?? Definition.Language;
 
     public static Query All(IndexDefinition definition) => new(definition, new QueryOptions(), new AllClause());

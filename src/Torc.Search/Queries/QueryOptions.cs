@@ -80,7 +80,7 @@ public sealed class QueryOptions
 
     internal Language? Language { get; private set; }
 
-    internal Scorer Scorer { get; private set; }
+    internal Scorer Scorer { get; set; }
 
     /// <summary>The fields to which INFIELDS restricts text searches, or null for all.</summary>
     internal Field[]? Fields { get; set; }
@@ -125,7 +125,7 @@ public sealed class QueryOptions
         return true;
     }
 
-    private static Scorer ReadScorer(ArgumentReader arguments) =>
+    internal static Scorer ReadScorer(ArgumentReader arguments) =>
         Array.Find(Scorers, scorer => arguments.Take(scorer.Name)) is { Name: not null } found
             ? found.Scorer
             : throw arguments.Expected("a scorer: " + string.Join(", ", Scorers.Select(scorer => scorer.Name)));

@@ -1,8 +1,13 @@
 using System.Runtime.InteropServices;
 using Torc.Base;
+using Torc.Search.Documents;
 using Torc.Search.Indexing;
+using Torc.Search.Running;
 
 namespace Torc.Search.Requests;
+
+/// <summary>Sets the contents of a hit. After <see cref="DocumentRead.Pending"/>, it is called again.</summary>
+internal delegate DocumentRead HitLoader(Hit hit, Matches matches);
 
 /// <summary>A matching document that is a candidate for the requested page of FT.SEARCH results.</summary>
 internal sealed class Hit
@@ -32,7 +37,10 @@ internal sealed class Hit
 
     public byte[]? Payload { get; set; }
 
-    /// <summary>The fields to return, as alternating length-prefixed names and values.</summary>
+    /// <summary>
+    /// The fields to return, as alternating length-prefixed names and values, or the bytes that a
+    /// <see cref="HitLoader"/> has stored.
+    /// </summary>
     public byte[] FieldPairs { get; set; } = [];
 
     public long Bytes => OverheadBytes + Key.Length + (SortText?.Length ?? 0) + ScoreInputs.Length * 4 + (Payload?.Length ?? 0) + FieldPairs.Length;

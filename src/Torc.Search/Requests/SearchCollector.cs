@@ -30,6 +30,7 @@ internal sealed class SearchCollector : Collector
     private readonly ByteWriter _scratch = new(16);
     private readonly ByteWriter _pairs = new(16);
     private readonly byte[][]? _fieldsToRead;
+    private readonly HitLoader? _loader;
     private byte[][]? _sortFields;
     private long? _changeCountAtStart;
     private IndexingContext? _context;
@@ -46,6 +47,7 @@ internal sealed class SearchCollector : Collector
         HitOrder order = _order = _partial.Order;
         _best = new PriorityQueue<Hit, Hit>(Comparer<Hit>.Create((x, y) => order.Compare(y, x)));
         _fieldsToRead = _options.FieldsToRead();
+        _loader = request.NewHitLoader?.Invoke();
     }
 
     public override Partial Result => _partial;
@@ -221,6 +223,8 @@ internal sealed class SearchCollector : Collector
             if (!TryRender(hit, document, matches))
                 return DocumentRead.Pending;
         }
+        if (_loader?.Invoke(hit, matches) is { } loaded and not DocumentRead.Found)
+            return loaded;
         (hit.SortNumber, hit.SortText, hit.Version) = (number, text, matches.Version(hit.Id));
         hit.Distance = matches.Query.Knn is null ? 0 : matches.Distance(hit.Id, 0);
         if (_partial.NeedsScoreInputs)

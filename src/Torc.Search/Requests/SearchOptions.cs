@@ -33,6 +33,18 @@ internal sealed class SearchOptions
             throw new SearchException("ERR EXPLAINSCORE must be accompanied with WITHSCORES");
     }
 
+    /// <summary>Creates the options of a search that only ranks documents, and returns none of their fields.</summary>
+    /// <param name="distanceName">The distance to rank by, or null to rank by score.</param>
+    public SearchOptions(Query query, int count, string? distanceName)
+    {
+        _definition = query.Definition;
+        _sortName = distanceName;
+        Count = count;
+        WithContent = false;
+        WithScores = distanceName is null;
+        Resolve(query);
+    }
+
     public QueryOptions ParseOptions { get; } = new();
 
     public Highlighter Highlighter { get; } = new();

@@ -41,9 +41,8 @@ internal sealed class SearchPartial(SearchQuery request) : Partial
     /// </summary>
     public bool IsOverLimit => Math.Min(Total, _options.TopK) > request.Limits.ResultsMax;
 
-    public static SearchPartial? Decode(SearchQuery request, ReadOnlySpan<byte> bytes)
+    public static SearchPartial? Decode(SearchQuery request, ref ByteReader reader)
     {
-        var reader = new ByteReader(bytes);
         var decoded = new SearchPartial(request) { Total = reader.ReadInt64() };
         decoded.Stats.Decode(ref reader);
         for (uint left = reader.ReadUInt32(); left > 0 && !reader.Failed; left--)
@@ -51,7 +50,7 @@ internal sealed class SearchPartial(SearchQuery request) : Partial
         // The score inputs are the document's base score and length, followed by one frequency per scored clause.
         int inputCount = decoded.NeedsScoreInputs ? 2 + request.Query.ScoredClauses.Count : 0;
         bool hasTexts = request.Options.Sort?.Field is { Type: not FieldType.Numeric };
-        return reader.IsFullyRead && decoded.Hits.TrueForAll(hit => hit.ScoreInputs.Length == inputCount && hit.SortText is not null == hasTexts) ? decoded : null;
+        return !reader.Failed && decoded.Hits.TrueForAll(hit => hit.ScoreInputs.Length == inputCount && hit.SortText is not null == hasTexts) ? decoded : null;
     }
 
     public override void Encode(ByteWriter to)
@@ -107,6 +106,20 @@ internal sealed class SearchPartial(SearchQuery request) : Partial
         to.Write("+warning\r\n*0\r\n"u8);
     }
 
+    /// <summary>Sorts the hits, and drops those that cannot be on the requested page.</summary>
+    public void Trim()
+    {
+        if (request.Query.Knn is not null)
+        {
+            Hits.Sort((x, y) => x.Distance != y.Distance ? x.Distance.CompareTo(y.Distance) : HitOrder.CompareTies(x, y));
+            Truncate();
+        }
+        if (_options.Sort is null && NeedsScoreInputs)
+            Hits.ForEach(hit => hit.SortNumber = Stats.Score(hit.ScoreInputs));
+        Hits.Sort(Order);
+        Truncate();
+    }
+
     private static void Label(ReadOnlySpan<byte> name, ByteWriter to, RespProtocol protocol)
     {
         if (protocol == RespProtocol.Resp3)
@@ -128,20 +141,6 @@ internal sealed class SearchPartial(SearchQuery request) : Partial
             return double.IsNaN(hit.SortNumber) ? null : [(byte)'$', .. hit.SortText!];
         Span<byte> number = stackalloc byte[RespDouble.TextBytesMax];
         return [(byte)'#', .. number[..RespDouble.Format(hit.SortNumber, number)]];
-    }
-
-    /// <summary>Sorts the hits, and drops those that cannot be on the requested page.</summary>
-    private void Trim()
-    {
-        if (request.Query.Knn is not null)
-        {
-            Hits.Sort((x, y) => x.Distance != y.Distance ? x.Distance.CompareTo(y.Distance) : HitOrder.CompareTies(x, y));
-            Truncate();
-        }
-        if (_options.Sort is null && NeedsScoreInputs)
-            Hits.ForEach(hit => hit.SortNumber = Stats.Score(hit.ScoreInputs));
-        Hits.Sort(Order);
-        Truncate();
     }
 
     private void Truncate() => Hits.RemoveRange(Math.Min(_options.TopK, Hits.Count), Math.Max(Hits.Count - _options.TopK, 0));

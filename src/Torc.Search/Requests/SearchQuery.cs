@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Search.Definitions;
 using Torc.Search.Queries;
@@ -10,7 +11,7 @@ namespace Torc.Search.Requests;
 /// <summary>A parsed FT.SEARCH command, which returns the number of matches and one page of the top results.</summary>
 public sealed class SearchQuery : IndexQuery
 {
-    private SearchQuery(Query query, SearchOptions options, SearchLimits limits)
+    internal SearchQuery(Query query, SearchOptions options, SearchLimits limits)
         : base(query)
     {
         Options = options;
@@ -24,6 +25,9 @@ public sealed class SearchQuery : IndexQuery
     /// <summary>The fields that the reply leaves out although the hits have them.</summary>
     internal WordSet? OmittedFields { get; private init; }
 
+    /// <summary>Creates the loader of one run, if the hits need other contents than FT.SEARCH returns.</summary>
+    internal Func<HitLoader>? NewHitLoader { get; init; }
+
     /// <summary>Parses an FT.SEARCH or FT.PROFILE SEARCH command.</summary>
     public static bool TryParse(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
@@ -32,7 +36,11 @@ public sealed class SearchQuery : IndexQuery
 
     public override Partial NewPartial() => new SearchPartial(this);
 
-    public override Partial? Decode(ReadOnlySpan<byte> bytes) => SearchPartial.Decode(this, bytes);
+    public override Partial? Decode(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        return SearchPartial.Decode(this, ref reader) is { } partial && reader.IsFullyRead ? partial : null;
+    }
 
     internal static SearchQuery Parse(IndexDefinition definition, CommandBuffer command, SearchLimits limits)
     {

@@ -59,6 +59,12 @@ public abstract class IndexQuery(Query query)
 
     public long? TimeoutMs => Query.Options.TimeoutMs;
 
+    /// <summary>
+    /// The queries that a shard runs for this command, one after the other. If there are several, <see cref="Query"/>
+    /// matches every document that one of them matches.
+    /// </summary>
+    public virtual IReadOnlyList<IndexQuery> Subqueries => [this];
+
     /// <summary>Whether <see cref="SearchLimits.DocumentsReadMax"/> applies to this command.</summary>
     internal virtual bool HasDocumentLimit => true;
 
@@ -84,6 +90,9 @@ public abstract class IndexQuery(Query query)
 
     /// <summary>Creates an empty partial result.</summary>
     public abstract Partial NewPartial();
+
+    /// <summary>Returns a shard's partial result, given the result of each of the <see cref="Subqueries"/>.</summary>
+    public virtual Partial Combine(IReadOnlyList<Partial> results) => results[0];
 
     /// <summary>Decodes a partial result of this command. Returns null if the bytes are invalid.</summary>
     public abstract Partial? Decode(ReadOnlySpan<byte> bytes);

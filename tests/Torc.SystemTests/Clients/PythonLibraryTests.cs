@@ -4,8 +4,8 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Clients;
 
 /// <summary>
-/// Runs unmodified Python libraries for jobs, caches and sessions on three nodes. The checks are in
-/// <c>python/libraries.py</c>.
+/// Runs unmodified Python libraries for jobs, caches, sessions and vector search on three nodes. The checks are in
+/// <c>python/libraries.py</c> and <c>python/vector_library.py</c>.
 /// </summary>
 [Collection(SharedClusterTests.Name)]
 [Trait(Nightly.Trait, Nightly.Frameworks)]
@@ -19,6 +19,18 @@ public sealed class PythonLibraryTests(SharedCluster shared)
         string script = Path.Combine(Tool.Scripts, "python", "libraries.py");
 
         ToolResult result = Tool.Run(Tool.Python, ["-B", script, check, .. shared.Cluster.Nodes.Select(static node => $"{node.Port}")]);
+
+        result.ShouldSucceed().Output.Trim().ShouldBe("ok");
+    }
+
+    [SystemFact]
+    public void RedisVL_creates_its_indexes_and_runs_hybrid_queries()
+    {
+        string python = Path.Combine(
+            Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache/torc-redisvl/bin/python");
+        string script = Path.Combine(Tool.Scripts, "python", "vector_library.py");
+
+        ToolResult result = Tool.Run(python, ["-B", script, $"{shared.Cluster[0].Port}"]);
 
         result.ShouldSucceed().Output.Trim().ShouldBe("ok");
     }

@@ -67,6 +67,7 @@ public sealed class LayerTests
         ["Running"] = ["Definitions", "Documents", "Indexing", "Matching", "Queries", "Tables", "Vectors"],
         ["Requests"] = ["Definitions", "Documents", "Indexing", "Matching", "Queries", "Running", "Words"],
         ["Aggregates"] = ["Definitions", "Documents", "Indexing", "Queries", "Requests", "Running", "Words"],
+        ["Hybrid"] = ["Aggregates", "Definitions", "Documents", "Queries", "Requests", "Running", "Vectors"],
         ["SqlScans"] = ["Definitions", "Documents", "Indexing", "Queries", "Running", "Tables", "Words"],
     };
 

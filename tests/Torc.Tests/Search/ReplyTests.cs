@@ -25,6 +25,7 @@ public sealed class ReplyTests
     [InlineData("syntax")]
     [InlineData("languages")]
     [InlineData("vamana")]
+    [InlineData("hybrid")]
     public void Replies_match_the_golden_file(string name)
     {
         string path = Path.Combine(Repository.Root, "tests", "Torc.Tests", "testdata", "search", name + ".txt");

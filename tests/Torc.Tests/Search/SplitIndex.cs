@@ -4,6 +4,7 @@ using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Search.Definitions;
 using Torc.Search.Documents;
+using Torc.Search.Hybrid;
 using Torc.Search.Indexing;
 using Torc.Search.Requests;
 using Torc.Search.Running;
@@ -134,6 +135,7 @@ internal sealed class SplitIndex : IDocumentSource
         _ = name switch
         {
             "FT.INFO" => true,
+            "FT.HYBRID" => HybridQuery.TryParse(Definition, command, Limits, out query, out error),
             "FT.TAGVALS" => TagValuesQuery.TryParse(Definition, command, Limits, out query, out error),
             "FT.SPELLCHECK" => SpellingQuery.TryParse(Definition, command, Limits, out query, out error),
             _ => SearchQuery.TryParse(Definition, command, Limits, out query, out error),
@@ -155,11 +157,12 @@ internal sealed class SplitIndex : IDocumentSource
         Partial merged = query.NewPartial();
         for (int index = 0; index < Parts.Length; index++)
         {
-            QueryRun run = Finish(query.Start(Parts[index], Scope(partition => partition % Parts.Length == index)));
-            if ((error = run.Error) is not null)
+            RunScope scope = Scope(partition => partition % Parts.Length == index);
+            List<QueryRun> runs = [.. query.Subqueries.Select(subquery => Finish(subquery.Start(Parts[index], scope)))];
+            if ((error = runs.Find(run => run.Error is not null)?.Error) is not null)
                 return null;
             using var encoded = new ByteWriter();
-            run.Result.Encode(encoded);
+            query.Combine(runs.ConvertAll(run => run.Result)).Encode(encoded);
             merged.Merge(query.Decode(encoded.Written).ShouldNotBeNull());
         }
         error = null;

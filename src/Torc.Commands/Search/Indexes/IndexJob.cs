@@ -37,14 +37,14 @@ internal sealed class IndexJob(IndexQueryParser parse, bool filtersDocuments) : 
 
     private ShardIndex? _index;
     private IndexQuery _query = null!;
-    private QueryRun? _runWithDigests;
+    private List<QueryRun>? _runsWithDigests;
     private int _resets;
     private bool _hasBegun;
     private PendingIoWait _waitsFor;
     private ulong _coldHash; // the hash of the key whose row was last requested from disk
     private byte[][]? _wantedFields; // the fields to copy from the paged (disk-backed) hash being read
 
-    public override bool HasDigests => _runWithDigests is not null;
+    public override bool HasDigests => _runsWithDigests is not null;
 
     protected override string TooLargeRemedy => FewerFieldsAdvice;
 
@@ -57,7 +57,13 @@ internal sealed class IndexJob(IndexQueryParser parse, bool filtersDocuments) : 
     /// </summary>
     private bool AllowsUnbuilt => _query is InfoQuery && CurrentTask.Purpose != TaskPurpose.List;
 
-    public override ulong DigestOf(ushort partition) => _runWithDigests!.DigestOf(partition);
+    public override ulong DigestOf(ushort partition)
+    {
+        ulong sum = 0;
+        foreach (QueryRun run in _runsWithDigests!)
+            sum += run.DigestOf(partition);
+        return sum;
+    }
 
     public override bool Open()
     {
@@ -102,21 +108,35 @@ internal sealed class IndexJob(IndexQueryParser parse, bool filtersDocuments) : 
     public override IEnumerable<PendingIoWait> Compute(ByteWriter partial)
     {
         bool wantsDigests = filtersDocuments && CurrentTask.Purpose == TaskPurpose.ComputeWithDigests;
-        QueryRun run = _query.Start(_index!.Part, Scope(wantsDigests));
-        while (Step(run) is { } wait)
-            yield return wait;
-        if (Error is not null)
-            yield break;
-        if (run.Result is InfoPartial info)
+        List<QueryRun> runs = [];
+        foreach (IndexQuery subquery in _query.Subqueries)
+        {
+            runs.Add(subquery.Start(_index!.Part, Scope(wantsDigests)));
+            while (Step(runs[^1]) is { } wait)
+                yield return wait;
+            if (Error is not null)
+                yield break;
+        }
+        Partial result = _query.Combine(runs.ConvertAll(static run => run.Result));
+        if (result is InfoPartial info)
             ReportBuildProgress(info);
-        run.Result.Encode(partial);
-        _runWithDigests = wantsDigests && !run.UsesOrderedIndex ? run : null;
+        result.Encode(partial);
+        _runsWithDigests = wantsDigests && !runs.Exists(static run => run.UsesOrderedIndex) ? runs : null;
     }
 
     public override void TryDigest()
     {
-        QueryRun? run = filtersDocuments ? _query.StartDigests(_index!.Part, Scope(wantsDigests: true)) : null;
-        _runWithDigests = run?.Step(this) == StepOutcome.Done && !run.UsesOrderedIndex ? run : null;
+        _runsWithDigests = null;
+        if (!filtersDocuments)
+            return;
+        List<QueryRun> runs = [];
+        foreach (IndexQuery subquery in _query.Subqueries)
+        {
+            runs.Add(subquery.StartDigests(_index!.Part, Scope(wantsDigests: true)));
+            if (runs[^1].Step(this) != StepOutcome.Done || runs[^1].UsesOrderedIndex)
+                return;
+        }
+        _runsWithDigests = runs;
     }
 
     public override IEnumerable<PendingIoWait> List(KeyListing keys)

@@ -28,9 +28,20 @@ internal sealed record SortLimitClause : Clause
     public long? Count { get; set; }
 }
 
+/// <summary>The scores that FT.HYBRID gives a document.</summary>
+internal enum HybridScore
+{
+    Text,
+    Vector,
+    Combined,
+}
+
+/// <summary>A <c>YIELD_SCORE_AS</c> clause of FT.HYBRID.</summary>
+internal sealed record ScoreClause(HybridScore Score, string Name) : Clause;
+
 /// <summary>
-/// Parses the arguments of FT.AGGREGATE that follow the query. Names are resolved later, because <c>PARAMS</c> may come
-/// last.
+/// Parses the arguments of FT.AGGREGATE that follow the query, and the steps of FT.HYBRID. Names are resolved later,
+/// because <c>PARAMS</c> may come last.
 /// </summary>
 internal sealed class Clauses
 {
@@ -39,18 +50,10 @@ internal sealed class Clauses
     private readonly ArgumentReader _arguments;
     private SortLimitClause? _sortLimit;
 
-    /// <exception cref="SearchException">An argument is invalid.</exception>
-    public Clauses(ArgumentReader arguments)
-    {
-        _arguments = arguments;
-        while (!arguments.AtEnd)
-        {
-            if (!TryReadStep() && !TryReadOption() && !Options.TryRead(arguments))
-                throw arguments.UnknownArgumentError();
-            if (Steps.Count > AggregateLimits.StepsMax)
-                throw new SearchException($"ERR the pipeline is too long: the limit is {AggregateLimits.StepsMax} steps");
-        }
-    }
+    public Clauses(ArgumentReader arguments) => _arguments = arguments;
+
+    /// <summary>Whether a name in LOAD or SORTBY is <c>@field</c> or <c>$path</c>, as FT.HYBRID requires.</summary>
+    public bool RequiresPrefixes { get; init; }
 
     public List<Clause> Steps { get; } = [];
 
@@ -62,7 +65,8 @@ internal sealed class Clauses
 
     public long? CursorIdleMs { get; private set; }
 
-    private SortLimitClause SortLimit
+    /// <summary>The step that sorts and limits the rows of the last GROUPBY. It is added if there is none.</summary>
+    public SortLimitClause SortLimit
     {
         get
         {
@@ -72,7 +76,20 @@ internal sealed class Clauses
         }
     }
 
-    private bool TryReadStep()
+    /// <summary>Reads all remaining arguments of FT.AGGREGATE.</summary>
+    /// <exception cref="SearchException">An argument is invalid.</exception>
+    public static Clauses OfAggregate(ArgumentReader arguments)
+    {
+        var clauses = new Clauses(arguments);
+        while (!arguments.AtEnd)
+        {
+            if (!clauses.TryReadStep() && !clauses.TryReadOption() && !clauses.Options.TryRead(arguments))
+                throw arguments.UnknownArgumentError();
+        }
+        return clauses;
+    }
+
+    public bool TryReadStep()
     {
         if (_arguments.Take("LOAD"))
             Steps.Add(new LoadClause(_arguments.Take("*") ? null : ReadLoads()));
@@ -88,6 +105,8 @@ internal sealed class Clauses
             ReadLimit();
         else
             return false;
+        if (Steps.Count > AggregateLimits.StepsMax)
+            throw new SearchException($"ERR the pipeline is too long: the limit is {AggregateLimits.StepsMax} steps");
         return true;
     }
 
@@ -135,6 +154,11 @@ internal sealed class Clauses
         var fields = new List<(string, string)>();
         for (int at = 0; at < words.Count; at++)
         {
+            if (RequiresPrefixes && words[at] is not ['@' or '$', ..])
+            {
+                throw new SearchException("ERR Missing prefix: name requires '@' prefix, JSON path require '$' prefix, "
+                    + $"got: {words[at]} in LOAD");
+            }
             string path = Planner.StripAtSign(words[at]);
             bool hasName = at + 1 < words.Count && Is(words[at + 1], "AS");
             if (hasName && (at += 2) >= words.Count)
@@ -180,6 +204,8 @@ internal sealed class Clauses
         {
             if (word.StartsWith('@'))
                 keys.Add((word[1..], false));
+            else if (RequiresPrefixes && word.StartsWith('$'))
+                keys.Add((word, false));
             else if (keys.Count > 0 && (Is(word, "ASC") || Is(word, "DESC")))
                 keys[^1] = (keys[^1].Name, Is(word, "DESC"));
             else

@@ -1,5 +1,6 @@
 using Torc.Base;
 using Torc.Search.Aggregates.Expressions;
+using Torc.Search.Definitions;
 
 namespace Torc.Search.Aggregates.Plans;
 
@@ -51,4 +52,13 @@ internal sealed record Pipeline(int SlotCount, Source[] EagerSources, Source[] D
 {
     /// <summary>The first field that an expression uses without the LOAD that Redis requires; otherwise null.</summary>
     public string? UnloadedField { get; init; }
+
+    /// <summary>In FT.HYBRID, the slot of each <see cref="HybridScore"/>.</summary>
+    public int[] ScoreSlots { get; init; } = [];
+
+    /// <summary>Returns the error that Redis's rules for naming fields give, or null if there is none.</summary>
+    public SearchException? UnloadedFieldError() => UnloadedField is null
+        ? null
+        : new($"ERR Property `{UnloadedField}` not loaded nor in pipeline: name it in LOAD or declare "
+            + "it SORTABLE, because search-strict-fields is set");
 }

@@ -18,7 +18,9 @@ internal sealed class Planner : IExpressionScope
     /// <summary>
     /// The number of rows that RediSearch returns for a <c>SORTBY</c> without <c>MAX</c> or <c>LIMIT</c>.
     /// </summary>
-    private const int SortedRowsDefault = 10;
+    public const int SortedRowsDefault = 10;
+
+    public const string ScoreName = "__score";
 
     private readonly IndexDefinition _definition;
     private readonly QueryOptions _options;
@@ -35,6 +37,7 @@ internal sealed class Planner : IExpressionScope
     private OrderedDictionary<string, (int Slot, int Shown)> _columns = [];
 
     private SortKey[] _order;
+    private int[] _scoreSlots = [];
     private int _loadAllSlot = -1, _eagerSortKeyCount;
     private bool _isGrouped, _isSorted;
     private string? _unloadedField;
@@ -61,6 +64,21 @@ internal sealed class Planner : IExpressionScope
         return planner.End();
     }
 
+    /// <summary>
+    /// Plans the steps of FT.HYBRID. The first stage is empty, because no step can run until the rankings of all shards
+    /// have been fused. By default, the rows are ordered by their combined score.
+    /// </summary>
+    public static Pipeline PlanHybrid(IndexDefinition definition, QueryOptions options, IEnumerable<Clause> steps)
+    {
+        var planner = new Planner(definition, options);
+        planner._scoreSlots = [.. Enum.GetValues<HybridScore>().Select(_ => planner.NewSlot(0))];
+        planner._order = [new(planner._scoreSlots[(int)HybridScore.Combined], IsDescending: true), .. planner._order];
+        planner.EndStage(null);
+        foreach (Clause clause in steps)
+            planner.Add(clause);
+        return planner.End();
+    }
+
     public static string StripAtSign(string name) => name.StartsWith('@') ? name[1..] : name;
 
     public byte[]? Parameter(string name) => _options.Parameters.GetValueOrDefault(name);
@@ -83,6 +101,8 @@ internal sealed class Planner : IExpressionScope
     /// </summary>
     private int SlotOf(string name)
     {
+        if (!_isGrouped && IsCombinedScore(name) && !_columns.ContainsKey(name))
+            LoadColumn(name, name);
         if (!_columns.ContainsKey(name))
         {
             if (_isGrouped || (_definition.Find(name) is null && name != "__key" && (_loadAllSlot < 0 || _definition.IsJson)))
@@ -99,7 +119,7 @@ internal sealed class Planner : IExpressionScope
         for (int index = 0; index < query.DistanceNames.Count; index++)
             BindColumn(query.DistanceNames[index], AddSource(SourceKind.Distance, distance: index));
         if (addsScores)
-            BindColumn("__score", AddSource(SourceKind.Score));
+            BindColumn(ScoreName, AddSource(SourceKind.Score));
         if (query.NearestCount is { } count)
             AddSortStage([new SortKey(MarkRead(AddSource(SourceKind.Distance)))], 0, count);
         // Force another sort stage, so that a KNN query's total counts the overall nearest documents, and not those of
@@ -118,7 +138,10 @@ internal sealed class Planner : IExpressionScope
                 break;
             case LoadClause load:
                 foreach ((string path, string name) in load.Fields.Where(field => !_columns.ContainsKey(field.Name)))
-                    _columns[name] = (Load(path), _definition.IsJson && path != "__key" ? AddSource(SourceKind.FormattedPath, path: PathOf(path)) : _slots.Count - 1);
+                    LoadColumn(path, name);
+                break;
+            case ScoreClause score:
+                BindColumn(score.Name, _scoreSlots[(int)score.Score]);
                 break;
             case ApplyClause apply:
                 Expression expression = ExpressionParser.Parse(apply.Expression, this, out int nodes);
@@ -150,6 +173,7 @@ internal sealed class Planner : IExpressionScope
             outputs)
         {
             UnloadedField = _unloadedField,
+            ScoreSlots = _scoreSlots,
         };
     }
 
@@ -201,6 +225,18 @@ internal sealed class Planner : IExpressionScope
     {
         _stages.Add(new PipelineStage([.. _steps], store));
         _steps.Clear();
+    }
+
+    private bool IsCombinedScore(string name) => _scoreSlots.Length > 0 && name == ScoreName;
+
+    private void LoadColumn(string path, string name)
+    {
+        if (IsCombinedScore(path))
+            BindColumn(name, _scoreSlots[(int)HybridScore.Combined]);
+        else if (_definition.IsJson && path != "__key")
+            _columns[name] = (Load(path), AddSource(SourceKind.FormattedPath, path: PathOf(path)));
+        else
+            BindColumn(name, Load(path));
     }
 
     private int Load(string name) => _definition.Find(name) switch
