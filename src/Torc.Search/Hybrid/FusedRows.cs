@@ -78,7 +78,8 @@ internal sealed class FusedRows(HybridQuery query, SearchPartial text, SearchPar
 
     private Placing TextPlacing(int position)
     {
-        double score = text.Hits[position].SortNumber, best = text.Hits[0].SortNumber;
+        double score = query.HasTextScores ? text.Hits[position].SortNumber : 0;
+        double best = text.Hits[0].SortNumber;
         return new Placing(position + 1, query.NormalizesTextScores && best > 0 ? score / best : score);
     }
 

@@ -6,7 +6,7 @@ using Clause = Torc.Search.Aggregates.Plans.Clause;
 namespace Torc.Search.Hybrid;
 
 /// <summary>
-/// Parses the arguments of FT.HYBRID that follow the index. SEARCH, VSIM and COMBINE come in that order, and the other
+/// Parses the arguments of FT.HYBRID that follow the index. SEARCH and VSIM come first, and the other
 /// options and the steps follow in any order.
 /// </summary>
 internal sealed class HybridArguments
@@ -28,7 +28,6 @@ internal sealed class HybridArguments
         _clauses = new Clauses(arguments) { RequiresPrefixes = true };
         Text = ReadSearch();
         Vector = new VectorArguments(arguments);
-        Fusion = arguments.Take("COMBINE") ? Fusion.Read(arguments) : new Fusion();
         while (!arguments.AtEnd)
         {
             if (!_clauses.TryReadStep())
@@ -48,7 +47,7 @@ internal sealed class HybridArguments
 
     public VectorArguments Vector { get; }
 
-    public Fusion Fusion { get; }
+    public Fusion Fusion { get; private set; } = new();
 
     public QueryOptions Options => _clauses.Options;
 
@@ -65,7 +64,7 @@ internal sealed class HybridArguments
             if (Fusion.ScoreName is null)
                 loads.Add(new LoadClause([(Planner.ScoreName, Planner.ScoreName)]));
         }
-        HashSet<string> names = [.. loads.SelectMany(static load => load.Fields ?? []).Select(static item => item.Name)];
+        HashSet<string> names = [.. loads.SelectMany(load => load.Fields ?? []).Select(item => item.Name)];
         return
         [
             .. Yield(HybridScore.Text, _textScoreName, names),
@@ -125,8 +124,8 @@ internal sealed class HybridArguments
             _isUnsorted = true;
         else if (_arguments.Take("FORMAT"))
             _arguments.Expect("STRING");
-        else if (_arguments.IsAt("COMBINE"))
-            throw new SearchException("ERR COMBINE must come directly after VSIM and its options");
+        else if (_arguments.Take("COMBINE"))
+            Fusion = Fusion.Read(_arguments);
         else if (_arguments.IsAt("EXPLAINSCORE"))
             throw new SearchException("ERR EXPLAINSCORE is not yet supported by FT.HYBRID");
         else if (_arguments.IsAt("WITHCURSOR"))

@@ -39,6 +39,12 @@ public sealed class HybridQuery : IndexQuery
     /// <inheritdoc cref="HybridArguments.NormalizesTextScores"/>
     internal bool NormalizesTextScores { get; }
 
+    /// <summary>
+    /// False if SEARCH has only conditions such as tags. Its documents then have the text score 0, as in Redis.
+    /// </summary>
+    internal bool HasTextScores => TextSearch.Query
+        is { ScoredClauses.Count: > 0 } or { Root: AllClause } or { Options.Scorer: Scorer.DocumentScore };
+
     internal Pipeline Pipeline { get; }
 
     internal AggregateLimits Limits { get; }
@@ -49,7 +55,7 @@ public sealed class HybridQuery : IndexQuery
         [NotNullWhen(true)] out IndexQuery? request, [NotNullWhen(false)] out string? error) =>
         SearchException.Try<IndexQuery>(() => Parse(definition, command, limits, false), out request, out error);
 
-    /// <summary>Parses the command on a replica, where it may end in the default dialect of the client's node.</summary>
+    /// <summary>Parses the command on a replica, where it may end in the receiving node's dialect.</summary>
     public static bool TryParseOnReplica(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
         [NotNullWhen(true)] out IndexQuery? request, [NotNullWhen(false)] out string? error) =>

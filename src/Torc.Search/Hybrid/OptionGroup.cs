@@ -72,7 +72,8 @@ internal sealed class OptionGroup
     /// <summary>Reads a positive integer. Values beyond 32 bits are clamped, because no index is that large.</summary>
     public int PositiveInteger()
     {
-        if (!long.TryParse(_arguments.Peek, NumberStyles.None, CultureInfo.InvariantCulture, out long value) || value < 1)
+        if (!long.TryParse(_arguments.Peek, NumberStyles.None, CultureInfo.InvariantCulture, out long value)
+            || value < 1)
             throw InvalidValueError("a positive integer");
         _arguments.Bytes("a number");
         return (int)Math.Min(value, int.MaxValue);

@@ -17,7 +17,8 @@ public sealed class HybridModelTests
     private sealed record Sample(string Key, int Written, int Price, sbyte[]? Vector);
 
     private sealed record Request(
-        string Text, sbyte[] Vector, int K, int? Radius, int PriceMax, int Window, bool IsLinear, int Offset, int Count);
+        string Text, sbyte[] Vector, int K, int? Radius, int PriceMax, int Window, bool IsLinear,
+        int Offset, int Count);
 
     private sealed record Row(Sample Sample, double? Text, double? Similarity, double Score);
 
@@ -80,7 +81,8 @@ public sealed class HybridModelTests
         var samples = new List<Sample>();
         for (int number = 0; number < 150; number++)
         {
-            var sample = new Sample($"k{number}", number, random.Below(100), random.Chance(0.9) ? RandomVector(random) : null);
+            var sample = new Sample(
+                $"k{number}", number, random.Below(100), random.Chance(0.9) ? RandomVector(random) : null);
             object[] fields =
             [
                 "t", string.Join(' ', RandomWords(random, 6)), "price", sample.Price, "note", $"n{number}",
@@ -109,7 +111,8 @@ public sealed class HybridModelTests
         string rest = $"YIELD_SCORE_AS text VSIM @v $v {method} FILTER @price<={request.PriceMax} YIELD_SCORE_AS near "
             + $"COMBINE {fusion} WINDOW {request.Window} LIMIT {request.Offset} {request.Count} "
             + "LOAD 4 @__key @__score @price @note PARAMS 2 v";
-        return SplitIndex.Command(["FT.HYBRID", "i", "SEARCH", request.Text, .. rest.Split(' '), Bytes(request.Vector)]);
+        return SplitIndex.Command(
+            ["FT.HYBRID", "i", "SEARCH", request.Text, .. rest.Split(' '), Bytes(request.Vector)]);
     }
 
     private static List<(string Key, double Score)> TextRanking(SplitIndex index, Request request) =>
@@ -133,7 +136,8 @@ public sealed class HybridModelTests
         var rows = new List<Row>();
         foreach (Sample sample in samples)
         {
-            int textRank = 1 + byText.FindIndex(hit => hit.Key == sample.Key), vectorRank = 1 + byVector.IndexOf(sample);
+            int textRank = 1 + byText.FindIndex(hit => hit.Key == sample.Key);
+            int vectorRank = 1 + byVector.IndexOf(sample);
             double? text = textRank == 0 ? null : byText[textRank - 1].Score;
             double? similarity = vectorRank == 0 ? null
                 : metric == "L2" ? 1 / (1 + Distance(sample)) : 1 - (Distance(sample) / 2);

@@ -52,7 +52,7 @@ internal sealed class Clauses
 
     public Clauses(ArgumentReader arguments) => _arguments = arguments;
 
-    /// <summary>Whether a name in LOAD or SORTBY is <c>@field</c> or <c>$path</c>, as FT.HYBRID requires.</summary>
+    /// <summary>Whether each property in a step must be <c>@field</c> or <c>$path</c>, as FT.HYBRID requires.</summary>
     public bool RequiresPrefixes { get; init; }
 
     public List<Clause> Steps { get; } = [];
@@ -154,11 +154,7 @@ internal sealed class Clauses
         var fields = new List<(string, string)>();
         for (int at = 0; at < words.Count; at++)
         {
-            if (RequiresPrefixes && words[at] is not ['@' or '$', ..])
-            {
-                throw new SearchException("ERR Missing prefix: name requires '@' prefix, JSON path require '$' prefix, "
-                    + $"got: {words[at]} in LOAD");
-            }
+            CheckPrefix(words[at], "LOAD");
             string path = Planner.StripAtSign(words[at]);
             bool hasName = at + 1 < words.Count && Is(words[at + 1], "AS");
             if (hasName && (at += 2) >= words.Count)
@@ -186,6 +182,8 @@ internal sealed class Clauses
                 throw new SearchException($"ERR Bad arguments for GROUPBY: the limit is {AggregateLimits.StepsMax} reducers");
             string function = _arguments.Text("REDUCE");
             List<string> arguments = ReadWords("REDUCE", AggregateLimits.StepsMax);
+            if (arguments.Count > 0)
+                CheckPrefix(arguments[0], function);
             string name = _arguments.Take("AS")
                 ? _arguments.Text("AS")
                 : $"__generated_alias{function}{string.Join(',', arguments.Select(Planner.StripAtSign))}".ToLowerInvariant();
@@ -202,14 +200,15 @@ internal sealed class Clauses
         var keys = new List<(string Name, bool IsDescending)>();
         foreach (string word in ReadWords("SORTBY", AggregateLimits.StepsMax))
         {
-            if (word.StartsWith('@'))
-                keys.Add((word[1..], false));
-            else if (RequiresPrefixes && word.StartsWith('$'))
-                keys.Add((word, false));
-            else if (keys.Count > 0 && (Is(word, "ASC") || Is(word, "DESC")))
+            if (keys.Count > 0 && (Is(word, "ASC") || Is(word, "DESC")))
+            {
                 keys[^1] = (keys[^1].Name, Is(word, "DESC"));
-            else
+                continue;
+            }
+            CheckPrefix(word, "SORTBY");
+            if (!RequiresPrefixes && !word.StartsWith('@'))
                 throw new SearchException($"ERR MISSING ASC or DESC after sort field ({word}): expected a @property, ASC or DESC");
+            keys.Add((Planner.StripAtSign(word), false));
         }
         SortLimit.Keys = keys.Count > 0 ? keys : null;
         if (_arguments.Take("MAX") && _arguments.Integer("MAX", 0, long.MaxValue) is > 0 and long count)
@@ -222,6 +221,15 @@ internal sealed class Clauses
         SortLimit.Count = _arguments.Integer("LIMIT", 0, long.MaxValue);
         if (SortLimit is { Count: 0, Offset: > 0 })
             throw new SearchException("ERR The `offset` of the LIMIT must be 0 when `num` is 0");
+    }
+
+    private void CheckPrefix(string name, string clause)
+    {
+        if (RequiresPrefixes && name is not ['@' or '$', ..])
+        {
+            throw new SearchException(
+                $"ERR Missing prefix: name requires '@' prefix, JSON path require '$' prefix, got: {name} in {clause}");
+        }
     }
 
     private static bool Is(string word, string keyword) => word.Equals(keyword, StringComparison.OrdinalIgnoreCase);
