@@ -4,6 +4,7 @@ using Torc.Commands.TimeSeries.Samples;
 using Torc.Core.Rows.Streams;
 using Torc.Node;
 using Torc.Node.Replication.Contracts;
+using Torc.Protocols.Resp;
 using Torc.Scripts;
 
 namespace Torc.Commands;
@@ -12,6 +13,9 @@ namespace Torc.Commands;
 public sealed record CommandOptions : IFamilyOptions
 {
     public static CommandOptions Default { get; } = new();
+
+    /// <summary>The version that INFO, HELLO and scripts report, or null to follow the cluster level.</summary>
+    public RedisRelease? ReportedRelease { get; init; }
 
     public IndexOptions Search { get; init; } = new();
 

@@ -6,8 +6,8 @@ using Torc.Core.Membership;
 using Torc.Core.Replication;
 using Torc.Core.Rows.Streams;
 using Torc.Hosting.Shards;
-using Torc.Node.Replication.LocalReads;
 using Torc.Node;
+using Torc.Node.Replication.LocalReads;
 using Torc.Node.Replication.Rows;
 using Torc.Platform.Runtime;
 using Torc.Platform.Settings;
@@ -63,6 +63,12 @@ internal static class NodeConfiguration
         KeyEvents = settings.Get(SettingTable.KeyEvents),
         Families = new CommandOptions // a family is a group of related commands
         {
+            ReportedRelease = settings.Get(SettingTable.RedisVersion) switch
+            {
+                RedisVersionChoice.Redis8 => RedisRelease.Redis8,
+                RedisVersionChoice.Redis7 => RedisRelease.Redis7,
+                _ => null,
+            },
             Search = SearchSettings.Options(settings, ProcessLimits.MemoryBytes),
             Scripts = new ScriptLimits
             {

@@ -196,7 +196,7 @@ public sealed record NodeOptions
     /// <summary>The availability zone that HELLO and INFO report; empty for none.</summary>
     public string AvailabilityZone { get; init; } = "";
 
-    /// <summary>INFO reports <c>cluster_enabled:1</c> to standalone clients too.</summary>
+    /// <summary>The ordinary port also reports <c>cluster_enabled:1</c> and answers CLUSTER.</summary>
     public bool ReportsClusterEnabled { get; init; } = true;
 
     /// <summary>The options of the command families (groups of related commands), or null for their defaults.</summary>

@@ -76,6 +76,9 @@ public sealed class ScriptMachine : IDisposable
         set => _state.Log = value;
     }
 
+    /// <summary>Sets <c>redis.REDIS_VERSION</c> for the following runs.</summary>
+    public void Report(RedisRelease release) => _globals.Report(release);
+
     /// <summary>Starts a script, and abandons any script that is still in progress.</summary>
     public ScriptStep Start(CompiledScript script, in ScriptArguments arguments)
     {

@@ -172,6 +172,8 @@ internal sealed class ConfConversion
         AddIfUnset(subject, SearchSettings.DefaultDialect, "1");
         AddIfUnset(subject, SearchSettings.FlushDropsIndexes, "yes");
         AddIfUnset(subject, DataTypeSettings.SeriesDuplicatePolicy, "block");
+        if (!"yes".Equals(_file.ValueOf("cluster-enabled"), StringComparison.OrdinalIgnoreCase))
+            AddIfUnset("standalone server", SettingTable.InfoClusterEnabled, "off");
         AddIfUnset("no bind line", SettingTable.Bind, "127.0.0.1",
             "Redis listens on all interfaces. For remote clients, convert with --bind.");
         if (HasTlsPort)

@@ -46,6 +46,8 @@ internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, B
 
     internal IReadOnlyList<Definition> Indexes => request.IsFull ? _definitions.Indexes : [];
 
+    internal IReadOnlyList<Definition> Dictionaries => request.IsFull ? _definitions.Dictionaries : [];
+
     internal IReadOnlyList<Definition> Libraries => request.IsFull ? _definitions.Libraries : [];
 
     internal IReadOnlyList<Definition> Scripts => request.IsFull ? _definitions.Scripts : [];

@@ -136,6 +136,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             (ConsistencyChanges.Length + ConsistencyResets.Length > 0, "torc.cluster|keyspace torc.cluster|request"),
             (PolicyChanges.Length > 0, "torc.cluster|policy"),
             (plan.Indexes.Count > 0, "ft.create ft.dropindex ft.synupdate ft.aliasupdate"),
+            (plan.Dictionaries.Count > 0, "ft.dictadd"),
             (plan.Libraries.Count > 0, "function|load"),
             (plan.Scripts.Count > 0, "script|load"),
             (_request.ReplacesExistingData && _feeds.Existing.Length > 0, "torc.feed|drop torc.feed|list"),
@@ -312,7 +313,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     private void CreateDefinitions()
     {
         Drop(_existingIndexes.Where(existing => plan.Indexes.Any(index => index.Name == Encoding.UTF8.GetString(existing))));
-        Create([.. plan.Indexes, .. plan.Libraries, .. plan.Scripts]);
+        Create([.. plan.Indexes, .. plan.Dictionaries, .. plan.Libraries, .. plan.Scripts]);
     }
 
     private void Create(IEnumerable<Definition> definitions)

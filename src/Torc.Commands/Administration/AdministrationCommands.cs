@@ -30,7 +30,8 @@ internal static class AdministrationCommands
             Syntax = "<subcommand>", Summary = "Groups the subcommands that describe built-in modules.",
             Subcommands =
             [
-                Make("module|list", "4.0.0", static (in context) => Modules.Write(context.Reply, context.Session.Protocol),
+                Make("module|list", "4.0.0",
+                    static (in context) => Modules.Write(context.Session, context.Reply, context.Session.Protocol),
                     "Lists ReJSON, search and timeseries, whose commands are built into Torc.") with { Arity = 2, Tips = CommandTips.AnyOrder },
                 HelpCommand.Make("module", "5.0.0", CategoryNames.Slow, ModuleHelp, "server"),
             ],

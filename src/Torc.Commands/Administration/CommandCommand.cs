@@ -135,9 +135,8 @@ internal static class CommandCommand
             ReadOnlySpan<byte> filter = arguments[3];
             if (filter.Is("MODULE"u8))
             {
-                specs = Modules.CategoryOf(arguments[4].Text()) is { } category
-                    ? [.. specs.Where(entry => entry.Spec.Categories.Contains(category))]
-                    : [];
+                string module = arguments[4].Text();
+                specs = [.. specs.Where(entry => Modules.Contains(module, entry.Spec.Name))];
             }
             else if (filter.Is("ACLCAT"u8))
             {

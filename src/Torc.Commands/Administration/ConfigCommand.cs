@@ -94,6 +94,7 @@ internal static class ConfigCommand
     private static string EffectiveValue(in SessionContext context, string name, string configured) => name switch
     {
         "databases" when context.Session.IsClusterClient => "1",
+        "cluster-enabled" when !RedisVersion.IsClusterEnabled(context.Session) => "no",
         "notify-keyspace-events" => KeyEventLetters.Show(context.Session.Node.Broker.WantedEvents),
         _ => configured,
     };

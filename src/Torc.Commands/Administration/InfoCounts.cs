@@ -25,7 +25,7 @@ internal static class InfoCounts
     private static readonly (string Name, DenialReason Reason)[] Denials =
     [
         ("auth", DenialReason.Auth), ("cmd", DenialReason.Command), ("key", DenialReason.Key),
-        ("channel", DenialReason.Channel)
+        ("channel", DenialReason.Channel), ("db", DenialReason.Database),
     ];
 
     private static readonly double[] Percentiles = [50, 99, 99.9];

@@ -35,7 +35,7 @@ internal static class InfoSections
         new("repair", "Repair", Repair),
         new("search", "Search", Search),
         new("cpu", "CPU", Cpu),
-        new("modules", "Modules", static (_, text) => Modules.WriteInfo(text)),
+        new("modules", "Modules", Modules.WriteInfo),
         new("commandstats", "Commandstats", InfoCounts.Commands),
         new("errorstats", "Errorstats", InfoCounts.Errors),
         new("latencystats", "Latencystats", InfoCounts.Latencies),
@@ -52,7 +52,7 @@ internal static class InfoSections
     private static void Server(Session session, StringBuilder text)
     {
         ProcessDescription process = session.Host.Process;
-        Line(text, "redis_version", RedisVersion.Text);
+        Line(text, "redis_version", RedisVersion.Of(session.Node).Text);
         Line(text, "redis_mode", RedisVersion.ModeOf(session));
         Line(text, "torc_version", process.Version);
         Line(text, "os", process.OperatingSystem);
@@ -280,9 +280,7 @@ internal static class InfoSections
     private static void Cluster(Session session, StringBuilder text)
     {
         ClusterView view = session.View;
-        bool isEnabled = session.IsClusterClient
-            || (session.Node.Options.ReportsClusterEnabled && !ReplicaRole.AppliesTo(session));
-        Line(text, "cluster_enabled", isEnabled ? 1 : 0);
+        Line(text, "cluster_enabled", RedisVersion.IsClusterEnabled(session) ? 1 : 0);
         Line(text, "torc_cluster_id", view.Map is { } map ? map.ClusterId.ToString("x16", CultureInfo.InvariantCulture) : "");
         Line(text, "torc_node", view.Self);
         Line(text, "torc_epoch", (long)(view.Map?.Epoch ?? 0));

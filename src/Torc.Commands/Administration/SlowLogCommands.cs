@@ -1,3 +1,4 @@
+using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Monitoring;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -81,6 +82,7 @@ internal static class SlowLogCommands
         Kind = CommandKind.Session,
         OnSession = handler,
         Flags = CommandFlags.Admin | CommandFlags.Loading | CommandFlags.Stale,
+        Databases = name == "get" ? DatabaseNeeds.All : null, // entries have arguments, but no database
         Tips = tips,
         Categories = CategoryNames.Administration,
         Group = "server",

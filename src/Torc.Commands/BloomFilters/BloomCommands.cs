@@ -15,7 +15,10 @@ internal static class BloomCommands
     private static readonly CollectionFamily Family = new("bf", "bloom", "the number of bits that the command uses");
 
     public static IEnumerable<CommandSpec> Specs =>
-        Descriptions.Select(static spec => spec with { MinClusterLevel = ClusterLevel.Redis8 });
+        Descriptions.Select(static spec => spec with
+        {
+            MinClusterLevel = Math.Max(spec.MinClusterLevel, ClusterLevel.Redis8),
+        });
 
     private static CommandSpec[] Descriptions =>
     [
@@ -35,6 +38,8 @@ internal static class BloomCommands
             "Returns the number of items that a Bloom filter recognized as new.", isFast: true),
         Family.Read("bf.info", -2, Since, "key [CAPACITY | SIZE | FILTERS | ITEMS | EXPANSION]", BloomReads.OnInfo,
             "Returns the capacity, size and item count of a Bloom filter.", isFast: true),
+        Family.Read("bf.debug", 2, Since, "key", BloomReads.OnDebug, "Describes each layer of a Bloom filter.")
+            with { MinClusterLevel = ClusterLevel.Redis8Types },
         Family.Read(BloomChunks.Scan, 3, Since, "key iterator", BloomChunks.OnScan,
             "Returns the next iterator and one chunk of a Bloom filter. Start at 0, and stop when 0 is returned."),
         Family.Update(BloomChunks.Load, 4, Since, "key iterator data", BloomChunks.OnLoad, "RW update",

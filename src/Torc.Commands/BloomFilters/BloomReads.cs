@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
@@ -5,7 +6,7 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Commands.BloomFilters;
 
-/// <summary>BF.EXISTS, BF.MEXISTS, BF.CARD and BF.INFO.</summary>
+/// <summary>BF.EXISTS, BF.MEXISTS, BF.CARD, BF.INFO and BF.DEBUG.</summary>
 internal static class BloomReads
 {
     /// <summary>The overhead that Redis includes in the size of a filter.</summary>
@@ -56,6 +57,22 @@ internal static class BloomReads
             context.Reply.Error("ERR Invalid information value: use CAPACITY, SIZE, FILTERS, ITEMS or EXPANSION"u8);
         else if (context.HasFilter())
             WriteInfo(context.Reply, context.Request.Protocol, LayoutOf(context.Row), fields);
+    }
+
+    public static void OnDebug(in ReadContext context)
+    {
+        if (!context.HasFilter())
+            return;
+        BloomLayout layout = LayoutOf(context.Row);
+        int hashBits = layout.Options.HasFlag(BloomOptions.Hash64) ? 64 : 32;
+        context.Reply.ArrayHeader(1 + layout.Layers.Count);
+        context.Reply.Bulk(string.Create(CultureInfo.InvariantCulture, $"size:{layout.Items}"));
+        foreach (BloomLayer layer in layout.Layers)
+        {
+            context.Reply.Bulk(string.Create(CultureInfo.InvariantCulture,
+                $"bytes:{layer.Bytes} bits:{layer.Modulus} hashes:{layer.Hashes} hashwidth:{hashBits} "
+                + $"capacity:{layer.Capacity} size:{layer.Items} ratio:{layer.ErrorRate:g6}"));
+        }
     }
 
     private static void WriteInfo(ByteWriter reply, RespProtocol protocol, BloomLayout layout, InfoField[] fields)

@@ -80,13 +80,14 @@ internal static class ChangeCommands
                     "Changes a database's default consistency levels, pipeline order, use of sloppy quorums and local "
                     + "reads.") with
                 {
-                    PreferredName = "torc.cluster|database",
+                    PreferredName = "torc.cluster|database", Databases = DatabaseNeeds.InArguments(2, 2),
                 },
                 Make("policy", -3, null, "db [lww | linearizable | siblings | active-active]",
                     "Returns a database's conflict policy, or changes it if the database is empty. A change returns "
                         + "after every running node has applied it.") with
                 {
                     Kind = CommandKind.Plan, MakePlan = static () => new PolicyPlan(), Check = PolicyPlan.Check, MinClusterLevel = ClusterLevel.ConflictPolicies,
+                    Databases = DatabaseNeeds.InArguments(2, 2),
                     Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti,
                 },
                 Make("failover", -3, OnChange, "dc [FORCE]",

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using Torc.Commands.Administration;
 using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Clients.ClusterMode;
@@ -39,7 +40,7 @@ internal static class ClusterCommands
             Name = "cluster", Arity = -2, Kind = CommandKind.Session, Categories = CategoryNames.Slow, Group = "cluster",
             Since = "3.0.0", Syntax = "<subcommand> [argument ...]",
             Summary = "Groups the subcommands that Redis Cluster clients use to discover nodes and slots.",
-            Subcommands =
+            Subcommands = RefusedIfStandalone(
             [
                 Make("info", 2, "3.0.0", OnInfo, "", "Summarizes the cluster's health as this node sees it."),
                 Make("keyslot", 3, "3.0.0", OnKeySlot, "key", "Computes the slot to which a key belongs."),
@@ -57,9 +58,24 @@ internal static class ClusterCommands
                 .. SlotKeysCommands.Specs,
                 .. RefusedClusterCommands.Specs,
                 HelpCommand.Make("cluster", "5.0.0", CategoryNames.Slow, Help, "cluster"),
-            ],
+            ]),
         },
     ];
+
+    /// <summary>
+    /// With info-cluster-enabled off, the ordinary port refuses every subcommand as a standalone Redis does, because
+    /// programs probe with them. The error must not say "cluster mode", which JuiceFS takes for a cluster's answer.
+    /// </summary>
+    private static CommandSpec[] RefusedIfStandalone(CommandSpec[] specs) => Array.ConvertAll(specs, spec => spec with
+    {
+        Check = (request, reply) =>
+        {
+            if (request.Session is not { } session || RedisVersion.IsClusterEnabled(session))
+                return spec.Check?.Invoke(request, reply) ?? true;
+            reply.Error("ERR This instance has cluster support disabled"u8);
+            return false;
+        },
+    });
 
     private static CommandSpec Make(string name, int arity, string since, SessionHandler handler, string syntax, string summary) => new()
     {

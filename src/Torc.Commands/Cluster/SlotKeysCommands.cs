@@ -1,5 +1,6 @@
 using Torc.Commands.Keys;
 using Torc.Core.Maps;
+using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -26,6 +27,7 @@ internal static class SlotKeysCommands
         Kind = CommandKind.Plan,
         MakePlan = static () => new Plan(),
         Check = CheckArguments,
+        Databases = DatabaseNeeds.Selected,
         Flags = CommandFlags.Stale,
         Tips = name == "getkeysinslot" ? CommandTips.Nondeterministic : [],
         Categories = CategoryNames.Slow,

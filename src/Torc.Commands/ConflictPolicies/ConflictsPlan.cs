@@ -112,14 +112,15 @@ internal sealed class ConflictsPlan : CommandPlan
         ByteWriter reply = context.Reply;
         reply.MapHeader(6, context.Call.Protocol);
         reply.Bulk("key");
-        if (context.Session.Login.MaySeeKey(conflict.Name, conflict.IsTruncated))
+        byte database = context.Databases.DatabaseOf(conflict.Keyspace);
+        if (context.Session.Login.MaySeeKey(database, conflict.Name, conflict.IsTruncated))
             reply.Bulk(conflict.Name);
         else
             reply.Null(context.Call.Protocol);
         reply.Bulk("cut");
         reply.Integer(conflict.IsTruncated ? 1 : 0);
         reply.Bulk("db");
-        reply.Integer(context.Databases.DatabaseOf(conflict.Keyspace));
+        reply.Integer(database);
         reply.Bulk("dc");
         reply.Bulk(dataCenter);
         reply.Bulk("lost-writes");

@@ -153,7 +153,7 @@ internal static class AuthenticationCommands
         reply.Bulk("server"u8);
         reply.Bulk("redis"u8);
         reply.Bulk("version"u8);
-        reply.Bulk(RedisVersion.Text);
+        reply.Bulk(RedisVersion.Of(session.Node).Text);
         reply.Bulk("proto"u8);
         reply.Integer(protocol == RespProtocol.Resp3 ? 3 : 2);
         reply.Bulk("id"u8);
@@ -166,7 +166,7 @@ internal static class AuthenticationCommands
             reply.Bulk(ReplicaRole.AppliesTo(session) ? "replica"u8 : "master"u8);
         }
         reply.Bulk("modules"u8);
-        Modules.Write(reply, protocol);
+        Modules.Write(session, reply, protocol);
         if (zone.Length > 0)
         {
             reply.Bulk("availability_zone"u8);

@@ -1,4 +1,5 @@
 using Torc.Commands.Sentinel;
+using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -20,7 +21,7 @@ internal static class ConnectionCommands
             with { Traits = CommandTraits.Stateless },
         Command("select", 2, "1.0.0", OnSelect, CommonFlags, "index",
             "Switches this connection to a database from 0 to 15. The port for cluster clients allows only database 0.")
-            with { Traits = CommandTraits.SelectsDatabase },
+            with { Traits = CommandTraits.SelectsDatabase, Databases = DatabaseNeeds.InArguments(1, 1) },
         Command("quit", -1, "1.0.0", OnQuit, CommonFlags | BeforeLogin | CommandFlags.WhileSubscribed, "",
             "Replies with OK and then disconnects.")
             with { Traits = CommandTraits.NotQueued },

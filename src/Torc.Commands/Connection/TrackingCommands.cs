@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Node.Clients.Access;
 using Torc.Node.Clients.PubSub;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -18,7 +19,7 @@ internal static class TrackingCommands
         new()
         {
             Name = "client|tracking", Arity = -3, Kind = CommandKind.Broker, OnBroker = OnTracking, Flags = CommonFlags | CommandFlags.ChangesSubscriber,
-            Traits = CommandTraits.SetsTracking,
+            Traits = CommandTraits.SetsTracking, Databases = new DatabaseNeeds { UsesAll = IsBroadcast },
             Check = CheckLevel, Categories = CategoryNames.ConnectionSlow, Group = "connection", Since = "6.0.0",
             Complexity = "O(1), plus the cost of checking any prefixes",
             Syntax = "ON | OFF [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
@@ -33,6 +34,10 @@ internal static class TrackingCommands
         Make("trackinginfo", 2, "6.2.0", OnTrackingInfo, "",
             "Reports this connection's tracking mode, redirection and prefixes."),
     ];
+
+    /// <summary>A BCAST client learns the names of the changed keys of all databases.</summary>
+    private static bool IsBroadcast(CommandBuffer arguments, int from) =>
+        Enumerable.Range(from, arguments.Count - from).Any(at => arguments[at].Is("BCAST"u8));
 
     private static CommandSpec Make(string name, int arity, string since, SessionHandler handler, string syntax, string summary) => new()
     {

@@ -23,7 +23,9 @@ internal sealed class DropFeedPlan : FeedChangePlan
             return;
         }
         _feed = feed;
-        if (ShouldPropose(context))
+        if (!context.Session.Login.TryAuthorizeDatabase(context.Call, feed.Database, context.Reply))
+            context.Finish();
+        else if (ShouldPropose(context))
             Propose(context);
     }
 

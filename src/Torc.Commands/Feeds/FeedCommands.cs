@@ -1,6 +1,7 @@
 using Torc.Commands.Cluster;
 using Torc.Core.Feeds;
 using Torc.Core.Maps;
+using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -44,6 +45,7 @@ internal static class FeedCommands
             {
                 Name = "torc.feed|create", Arity = -5, Kind = CommandKind.Plan, MinClusterLevel = ClusterLevel.Feeds,
                 MakePlan = static () => new CreateFeedPlan(), Check = FeedOptions.Check,
+                Databases = DatabaseNeeds.Selected,
                 Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti,
                 Traits = CommandTraits.LongPoll, Categories = CategoryNames.Administration, Group = "server",
                 Syntax = "name PREFIX prefix [STREAMS count] [VALUES <NONE | NEW | OLD | BOTH>] [SNAPSHOT] "
@@ -73,7 +75,8 @@ internal static class FeedCommands
             {
                 Name = "torc.feed|list", Arity = 2, Kind = CommandKind.Session, OnSession = OnList,
                 Flags = CommandFlags.NoScript, Categories = ["read", "slow"], Group = "server",
-                Complexity = "O(N) for N feeds", Summary = "Lists the names of the change feeds of all databases.",
+                Complexity = "O(N) for N feeds",
+                Summary = "Lists the names of the change feeds of all databases that you may use.",
             },
             new()
             {
@@ -100,8 +103,10 @@ internal static class FeedCommands
     {
         if (!ClusterCommands.TryMap(context, out ClusterMap map))
             return;
-        context.Reply.ArrayHeader(map.Feeds.All.Length);
-        foreach (FeedDefinition feed in map.Feeds.All.OrderBy(static feed => feed.Name, StringComparer.Ordinal))
+        (User user, Request call) = (context.Session.Login.User, context.Request);
+        FeedDefinition[] feeds = [.. map.Feeds.All.Where(feed => user.MayUseDatabaseWith(call, feed.Database))];
+        context.Reply.ArrayHeader(feeds.Length);
+        foreach (FeedDefinition feed in feeds.OrderBy(static feed => feed.Name, StringComparer.Ordinal))
             context.Reply.Bulk(feed.Name);
     }
 }

@@ -54,6 +54,11 @@ internal sealed class FeedInfoPlan : PartsPlan
             context.Finish();
             return;
         }
+        if (!context.Session.Login.TryAuthorizeDatabase(context.Call, feed.Database, context.Reply))
+        {
+            context.Finish();
+            return;
+        }
         _feed = feed;
         _streams = new PartReplies(feed.HasStreams ? feed.Streams : 0);
         Begin(context, _streams.Count);

@@ -1,3 +1,4 @@
+using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -13,6 +14,10 @@ internal static class CopyCommand
         {
             Name = "copy", Arity = -3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), IsTransaction = static _ => true, Check = CheckOptions,
             EventsOfPlan = EventsOf, Traits = CommandTraits.MovesValue,
+            Databases = DatabaseNeeds.Selected with
+            {
+                IsNumberAt = static (arguments, from, at) => at > 3 && arguments[from + at - 1].Is("DB"u8),
+            },
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory, Keys = new KeyPositions(1, 2, 1), Categories = CategoryNames.KeyspaceWriteSlow,
             KeySpecFlags = ["RO access", "OW update"],
             Since = "6.2.0", Syntax = "source destination [DB destination-db] [REPLACE]",

@@ -1,6 +1,7 @@
 using Torc.Commands.Search;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
+using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Clients.Sessions;
@@ -34,8 +35,10 @@ internal static class KeyspaceCommands
         },
         Flush("flushdb", "Empties the current database across the whole cluster.")
             with { Traits = CommandTraits.Audited, MergeUncommitted = UncommittedKeys.FlushDatabase },
-        Flush("flushall", "Empties every database across the whole cluster.")
-            with { Traits = CommandTraits.Audited, MergeUncommitted = UncommittedKeys.FlushAll },
+        Flush("flushall", "Empties every database across the whole cluster.") with
+        {
+            Traits = CommandTraits.Audited, MergeUncommitted = UncommittedKeys.FlushAll, Databases = DatabaseNeeds.All,
+        },
     ];
 
     /// <summary>Returns the error that prevents a flush, or null.</summary>

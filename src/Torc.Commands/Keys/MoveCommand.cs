@@ -1,3 +1,4 @@
+using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -14,6 +15,7 @@ internal static class MoveCommand
             Name = "move", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), IsTransaction = static _ => true, Check = Check,
             Flags = CommandFlags.Write | CommandFlags.Fast, Keys = KeyPositions.One, KeySpecFlags = ["RW access update"], Categories = CategoryNames.KeyspaceWrite,
             Traits = CommandTraits.MovesValue,
+            Databases = DatabaseNeeds.InArguments(2, 2) with { UsesSelected = true },
             EventsOfPlan = static call =>
                 [new("move_from", KeyAt: 1), new("move_to", KeyAt: 1, (byte)ArgumentText.Integer(call.Arguments[2]))],
             Since = "1.0.0", Syntax = "key db",

@@ -1,5 +1,6 @@
 using Torc.Commands.Cluster;
 using Torc.Core.Maps;
+using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
@@ -18,7 +19,7 @@ internal static class SwapCommand
         new()
         {
             Name = "swapdb", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), Check = Check, MinClusterLevel = ClusterLevel.SwappedDatabases,
-            Traits = CommandTraits.Audited,
+            Traits = CommandTraits.Audited, Databases = DatabaseNeeds.InArguments(1, 2),
             Flags = CommandFlags.Write | CommandFlags.Fast | CommandFlags.NoScript, Categories = CategoryNames.KeyspaceSwap, Group = "server", Since = "4.0.0",
             Syntax = "index1 index2", Complexity = "O(1)",
             Summary = "Exchanges the numbers of two databases across the whole cluster, without moving any keys. It "

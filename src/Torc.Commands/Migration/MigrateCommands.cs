@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -28,6 +29,7 @@ internal static class MigrateCommands
         new()
         {
             Name = "sync", Arity = 1, Kind = CommandKind.Plan, MakePlan = static () => new Plan(isSync: true),
+            Databases = DatabaseNeeds.All,
             Flags = NotInTransactions | CommandFlags.Admin | CommandFlags.NoAsyncLoading, MinClusterLevel = ClusterLevel.Redis8,
             Categories = CategoryNames.Administration, Group = "server", Complexity = "O(N) in the size of the data",
             Summary = "Sends the whole cluster's keys and functions to redis-cli --rdb. Each key is read separately, "

@@ -94,6 +94,7 @@ internal static class RestoreCommands
                         + "hashes their names and values.") with
                 {
                     MakeJob = static () => new RootsJob(),
+                    Databases = DatabaseNeeds.InArguments(4, int.MaxValue),
                     Complexity = "O(N) in the total size of the partition's values",
                 },
                 Make("target", -2, null, "[command ...]", "Describes this cluster for a restore, and lists which of "
@@ -225,6 +226,7 @@ internal static class RestoreCommands
         foreach (Range word in command.Split((byte)'|'))
             words.Add(command[word]);
         return session.Node.Commands.FindPublic(command) is { } spec
-            && session.Login.User.Selectors.Any(selector => selector.AllowsPrefix(default, KeyRights.Both) && selector.Commands.Allows(spec, words, 0));
+            && session.Login.User.Selectors.Any(selector => selector.Databases.AllowsAll
+                && selector.AllowsPrefix(default, KeyRights.Both) && selector.Commands.Allows(spec, words, 0));
     }
 }

@@ -1,3 +1,4 @@
+using Torc.Commands.Administration;
 using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Clients.Plans;
@@ -48,8 +49,14 @@ internal sealed class ScriptCommand : IScriptCommand
             : call.PinnedCode is not null && session.View.Map!.Level >= ClusterLevel.FunctionsAtHomes;
     }
 
-    public ulong LimitsDigestOf(TorcNode node) =>
-        StableHash.Combine((ulong)node.Options.Scripts.StepsMax, (ulong)node.Options.Scripts.MemoryBytesMax);
+    public ulong LimitsDigestOf(TorcNode node)
+    {
+        ScriptLimits limits = node.Options.Scripts;
+        ulong digest = StableHash.Combine((ulong)limits.StepsMax, (ulong)limits.MemoryBytesMax);
+        // A script can read the version. Older nodes always report Redis 7, and leave it out of the digest.
+        RedisRelease release = RedisVersion.Of(node);
+        return release == RedisRelease.Redis7 ? digest : StableHash.Combine(digest, (ulong)release.Number);
+    }
 
     /// <summary>Adds the library to an FCALL and, if the source is wanted, rewrites EVALSHA as EVAL.</summary>
     public CommandBuffer? ForOtherNode(Session session, Request call, bool withSource)

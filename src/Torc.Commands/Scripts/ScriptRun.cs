@@ -1,3 +1,4 @@
+using Torc.Commands.Administration;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
@@ -92,6 +93,7 @@ internal sealed class ScriptRun : IDisposable
         Request.Part = (int)StableHash.Combine((ulong)_session.Id, (ulong)_seed);
         Lua.Limits = _session.Node.Options.Scripts;
         Lua.Dialect = _session.Node.Options.Dialect;
+        Lua.Report(RedisVersion.Of(_session.Node));
         _step = _script.Start(Lua, _call, _seed);
         return RunUntilWait(commands, reply);
     }
@@ -221,7 +223,7 @@ internal sealed class ScriptRun : IDisposable
         else if (!spec.AcceptsArgumentCount(Lua.Command.Count))
             _reply.Error("ERR Wrong number of args for redis.acl_check_cmd()"u8);
         else
-            _reply.Integer(_session.Login.MayRun(spec, Lua.Command) ? 1 : 0);
+            _reply.Integer(_session.Login.MayRun(spec, Lua.Command, Request.Keyspace) ? 1 : 0);
     }
 
     /// <summary>
@@ -245,7 +247,7 @@ internal sealed class ScriptRun : IDisposable
             : !spec.AcceptsArgumentCount(Request.Arguments.Count) ? Lua.Dialect.ScriptArityError
             : called!.Has(CommandFlags.NoScript) ? Lua.Dialect.NotInScriptError
             : _script.IsReadOnly && called.WritesOrPublishes ? "ERR Write commands are not allowed from read-only scripts."
-            : commands.MustHideDenial(called, Request.Arguments) ? "NOPERM in a trial run"
+            : commands.MustHideDenial(called, Request) ? "NOPERM in a trial run"
             : null;
         if (problem is not null)
         {

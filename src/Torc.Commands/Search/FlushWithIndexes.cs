@@ -27,7 +27,7 @@ internal sealed class FlushWithIndexes(CommandPlan flush) : CommandPlan
         }
         bool isIndexed = context.Call.Spec.Name == "flushall" || context.Call.Keyspace == IndexCatalog.Keyspace;
         if (context.Session.Node.Options.Search.FlushDropsIndexes && isIndexed
-            && !NamedIndex.CatalogOf(context.Session).Indexes.IsEmpty)
+            && !NamedIndex.CatalogOf(context.Session).IsEmpty)
             _removal = new RemoveAllIndexes(flush);
         Current.Start(context);
     }

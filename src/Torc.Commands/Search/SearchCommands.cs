@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Torc.Commands.Search.Indexes;
 using Torc.Core.Maps;
+using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -19,6 +20,9 @@ namespace Torc.Commands.Search;
 internal static class SearchCommands
 {
     public const string Group = "search";
+
+    /// <summary>An index covers the same database whichever one the client has selected.</summary>
+    public static readonly DatabaseNeeds IndexedDatabase = new() { Fixed = IndexCatalog.Keyspace };
 
     private const string SchemaChangeRemark =
         " It needs a majority of the voters, and returns after every running node has applied the change.";
@@ -98,9 +102,18 @@ internal static class SearchCommands
         },
         MakeQuery("ft.tagvals", 3, "index field",
             "Lists the distinct values of a TAG field.", TagValuesQuery.TryParse, filtersDocuments: false),
-        MakeQuery("ft.spellcheck", -3, "index query [DISTANCE distance] [DIALECT number]",
+        MakeQuery("ft.spellcheck", -3,
+            "index query [DISTANCE distance] [TERMS <INCLUDE | EXCLUDE> dictionary] [DIALECT number]",
             "Suggests indexed terms for the query terms that are not in the index.",
-            SpellingQuery.TryParse, filtersDocuments: false),
+            SpellingQuery.TryParse, filtersDocuments: false) with { MakePlan = static () => new SpellCheckPlan() },
+        MakeSchemaChange("ft.dictadd", -3, "dictionary term [term ...]",
+            "Adds terms to a dictionary for FT.SPELLCHECK, and returns how many were new.",
+            static () => new ChangeDictionary(adds: true)) with { MinClusterLevel = ClusterLevel.SpellingDictionaries },
+        MakeSchemaChange("ft.dictdel", -3, "dictionary term [term ...]",
+            "Removes terms from a dictionary, and returns how many it had.", static () => new ChangeDictionary(false))
+            with { MinClusterLevel = ClusterLevel.SpellingDictionaries },
+        Make("ft.dictdump", 2, "dictionary", "Returns the terms of a dictionary.",
+            static () => new ImmediatePlan(DumpDictionary)),
         MakeQuery("ft.info", 2, "index",
             "Describes an index: its fields, its cluster-wide document count and its build progress.",
             TryParseInfo, filtersDocuments: false),
@@ -125,6 +138,7 @@ internal static class SearchCommands
         Kind = plan is null ? CommandKind.Session : CommandKind.Plan,
         MakePlan = plan,
         MinClusterLevel = ClusterLevel.Indexes,
+        Databases = IndexedDatabase,
         Flags = CommandFlags.ReadOnly | CommandFlags.NoScript,
         Categories = ["read", Group, "slow"],
         Group = Group,
@@ -156,6 +170,15 @@ internal static class SearchCommands
         if (NamedIndex.Find(context.Session, context.Call, context.Reply) is { } index)
             write(index.Definition, context);
     }));
+
+    private static void DumpDictionary(PlanContext context)
+    {
+        IReadOnlyCollection<string> terms = NamedIndex.CatalogOf(context.Session).Dictionaries
+            .TermsOf(SpellingDictionaries.TextOf(context.Arguments[1]));
+        context.Reply.SetHeader(terms.Count, context.Call.Protocol);
+        foreach (string term in terms)
+            context.Reply.Bulk(SpellingDictionaries.BytesOf(term));
+    }
 
     private static void Explain(IndexDefinition index, PlanContext context, bool asLines) => Explanation.Write(
         index, context.Arguments, context.Reply, context.Call.Protocol, asLines,

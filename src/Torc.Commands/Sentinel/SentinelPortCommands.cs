@@ -93,7 +93,8 @@ internal static class SentinelPortCommands
         if (IsRequested(context.Arguments, "server"))
         {
             sections.Add(
-                $"# Server\r\nredis_version:{RedisVersion.Text}\r\nredis_mode:{RedisVersion.ModeOf(session)}\r\n"
+                $"# Server\r\nredis_version:{RedisVersion.Of(session.Node).Text}\r\n"
+                + $"redis_mode:{RedisVersion.ModeOf(session)}\r\n"
                 + $"run_id:{NodeNames.RunId(session.Node)}\r\ntcp_port:{session.Node.Identity.Sentinel?.Port}\r\n");
         }
         if (IsRequested(context.Arguments, "sentinel"))

@@ -60,7 +60,7 @@ internal static class SortCommand
     {
         ReadOnlySpan<byte> error = SortOptions.TryParse(request.Arguments, mayStore, out SortOptions options);
         if (error.IsEmpty && (options.By is not null || options.Get.Count > 0)
-            && request.Session?.Login.User.MayReadAllKeysWith(request.Spec, request.Arguments) == false)
+            && request.Session?.Login.User.MayReadAllKeysWith(request) == false)
             error = options.By is not null
                 ? "ERR BY option of SORT denied due to insufficient ACL permissions."u8
                 : "ERR GET option of SORT denied due to insufficient ACL permissions."u8;

@@ -33,6 +33,7 @@ internal static class SqlCommands
             + "parameter. The user's ACL rules apply to the keys that it reads and writes.") with
         {
             MakePlan = static () => new SqlPlan(),
+            Databases = SearchCommands.IndexedDatabase,
             Flags = CommandFlags.NoScript | CommandFlags.NoMulti,
             Categories = [SearchCommands.Group, "slow"],
         },
@@ -52,11 +53,15 @@ internal static class SqlCommands
             Categories = CategoryNames.Slow,
             Subcommands =
             [
-                Make(Rows + "|indexes", 2, "", "Returns the indexes that this user may read.") with { Kind = CommandKind.Session, OnSession = OnIndexes },
+                Make(Rows + "|indexes", 2, "", "Returns the indexes that this user may read.") with
+                {
+                    Kind = CommandKind.Session, OnSession = OnIndexes, Databases = SearchCommands.IndexedDatabase,
+                },
                 Make(Rows + "|index", 7, "index " + Range,
                     "Filters, sorts or aggregates the documents of an index.") with
                 {
                     MakePlan = static () => new RowsPlan(usesIndex: true),
+                    Databases = SearchCommands.IndexedDatabase,
                     MakeJob = static () => new IndexJob(RowsQuery.TryParse, filtersDocuments: true),
                 },
                 Make(Rows + "|prefix", 7, "prefix " + Range,
@@ -93,7 +98,8 @@ internal static class SqlCommands
         Login login = context.Session.Login;
         Request call = context.Request;
         IndexEntry[] indexes = [.. NamedIndex.CatalogOf(context.Session).Indexes.Values
-            .Where(index => index.Definition.Prefixes.All(prefix => login.User.MayUsePrefixWith(call.Spec, call.Arguments, prefix, KeyRights.Read)))];
+            .Where(index => index.Definition.Prefixes.All(prefix =>
+                login.User.MayUsePrefixWith(call.Spec, call.Arguments, call.Keyspace, prefix, KeyRights.Read)))];
         context.Reply.ArrayHeader(2 + (2 * indexes.Length));
         context.Reply.Integer(context.Session.Node.AllPartitions.Count);
         foreach (IndexEntry index in indexes)

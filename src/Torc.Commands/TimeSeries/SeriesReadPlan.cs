@@ -160,7 +160,7 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
         {
             Fail(context, error);
         }
-        else if (!login.IsUnrestricted && !_found.TrueForAll(series => login.User.MayReadWith(context.Call.Spec, context.Arguments, series.Key)))
+        else if (!login.IsUnrestricted && !_found.TrueForAll(series => login.User.MayReadWith(context.Call, series.Key)))
         {
             Fail(context, "NOPERM this user has no permissions to read some of the series that match the filter; "
                 + "narrow the filter");

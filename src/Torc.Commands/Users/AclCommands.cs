@@ -147,8 +147,9 @@ internal static class AclCommands
             context.Reply.Error($"ERR Command '{arguments[from].Text()}' not found");
         else if (!spec.AcceptsArgumentCount(arguments.Count - from))
             context.Reply.Error(CommandErrors.WrongArgumentCount(spec));
-        else if (user.Authorize(spec, arguments, from, context.Session.View.Map?.Feeds) is { IsNone: false } denial)
-            Write(context.Reply, denial.Explain(spec, arguments));
+        else if (user.Authorize(spec, arguments, context.Request.Keyspace, from, context.Session.View.Map?.Feeds)
+            is { IsNone: false } denial)
+            Write(context.Reply, denial.Explain(user, spec, arguments));
         else
             context.Reply.Ok();
     }
@@ -161,20 +162,23 @@ internal static class AclCommands
             reply.Null(protocol);
             return;
         }
-        reply.MapHeader(6 + user.Limits.NamesAndValues.Count(), protocol);
+        // Some Redis clients find the fields by position, so Valkey's field is left out where it says nothing.
+        bool showsDatabases = user.HasDatabaseRules || ReferenceEquals(context.Request.Dialect, Dialect.Valkey);
+        int selectorFields = showsDatabases ? 4 : 3;
+        reply.MapHeader(3 + selectorFields + user.Limits.NamesAndValues.Count(), protocol);
         reply.Bulk("flags"u8);
         string[] flags = [.. user.Flags];
         reply.SetHeader(flags.Length, protocol);
         Array.ForEach(flags, reply.Bulk);
         reply.Bulk("passwords"u8);
         WriteAll(reply, user.Hashes);
-        Write(reply, user.Selectors[0]);
+        Write(reply, user.Selectors[0], showsDatabases);
         reply.Bulk("selectors"u8);
         reply.ArrayHeader(user.Selectors.Count - 1);
         foreach (Selector selector in user.Selectors.Skip(1))
         {
-            reply.MapHeader(3, protocol);
-            Write(reply, selector);
+            reply.MapHeader(selectorFields, protocol);
+            Write(reply, selector, showsDatabases);
         }
         foreach ((string name, long value) in user.Limits.NamesAndValues)
         {
@@ -244,11 +248,13 @@ internal static class AclCommands
         Write(reply, "timestamp-last-updated", entry.LastWallMs);
     }
 
-    private static void Write(ByteWriter reply, Selector selector)
+    private static void Write(ByteWriter reply, Selector selector, bool showsDatabases)
     {
         Write(reply, "commands", string.Join(' ', selector.Commands.Rules));
         Write(reply, "keys", string.Join(' ', selector.KeyRules));
         Write(reply, "channels", string.Join(' ', selector.ChannelRules));
+        if (showsDatabases)
+            Write(reply, "databases", selector.Databases == DatabaseRights.None ? "" : selector.Databases.Rule);
     }
 
     private static void Write(ByteWriter reply, string name, long number)

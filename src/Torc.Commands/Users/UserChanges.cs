@@ -66,6 +66,9 @@ internal abstract class UserChange() : MapPlan("the users")
         context.Finish();
     }
 
+    private static string LevelError(string start, int level, ClusterMap map) =>
+        $"{start} {level}, but the cluster is at level {map.Level}; upgrade all nodes or raise cluster-level-max";
+
     private byte[]? EncodeNextUsers(ClusterMap map)
     {
         EffectiveUsers before = Access.UsersDefinedBy(map);
@@ -73,10 +76,9 @@ internal abstract class UserChange() : MapPlan("the users")
         _disablesCaller = before.WithoutRequirePass.Find(_caller) is { IsOn: true } && after?.Find(_caller) is { IsOn: false };
         // An older node would drop a user whose rules it cannot read.
         if (map.Level < ClusterLevel.RateLimits && after?.All.Any(static user => !user.Limits.IsNone) == true)
-        {
-            error = $"rate limits require cluster level {ClusterLevel.RateLimits}, but the cluster is at level "
-                + $"{map.Level}; upgrade all nodes or raise cluster-level-max";
-        }
+            error = LevelError("rate limits require cluster level", ClusterLevel.RateLimits, map);
+        if (map.Level < ClusterLevel.DatabaseRules && after is { HasDatabaseRules: true })
+            error = LevelError("the rules db= and resetdbs require cluster level", ClusterLevel.DatabaseRules, map);
         byte[]? users = after?.Encode();
         _error = users is { Length: > ClusterMap.UsersBytesMax }
             ? $"the rules of all users are limited to {ClusterMap.UsersBytesMax} bytes in total. "

@@ -365,6 +365,12 @@ public static class ClusterLevel
     /// <summary>From this level on a shard can run its part of an FT.HYBRID.</summary>
     public const byte HybridQueries = 10;
 
+    /// <summary>From this level on ACL rules can restrict a user to some databases.</summary>
+    public const byte DatabaseRules = 10;
+
+    /// <summary>From this level on the cluster map can hold dictionaries for FT.SPELLCHECK.</summary>
+    public const byte SpellingDictionaries = 10;
+
     /// <summary>From this level on there are arrays, vector sets, cuckoo filters and sketches.</summary>
     public const byte Redis8Types = 10;
 

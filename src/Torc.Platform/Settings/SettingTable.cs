@@ -62,9 +62,16 @@ public static class SettingTable
         + "too high. This is a second client port, not the bus port of Redis Cluster.");
     public static readonly Setting<SwitchChoice> InfoClusterEnabled = Choice(Network, "info-cluster-enabled",
         SwitchChoice.On,
-        "Whether INFO reports cluster_enabled:1 on the ordinary port too, which some cluster clients need in order to "
-        + "start there. Turn it off for a tool that should treat the node as a standalone server.",
+        "Whether the ordinary port also reports cluster_enabled:1 and answers CLUSTER, so that cluster clients can "
+        + "start there. Turn it off for programs that must see a standalone server, such as JuiceFS.",
         ("on", SwitchChoice.On), ("off", SwitchChoice.Off))
+        with
+    { IsRuntimeMutable = true };
+    public static readonly Setting<RedisVersionChoice> RedisVersion = Choice(Network, "redis-version",
+        RedisVersionChoice.Auto,
+        "Redis version that INFO, HELLO and scripts report, by which clients choose their commands. auto is 8.8 from "
+        + "cluster level 10 on, and 7.2 below it. The setting does not change which commands work.",
+        ("auto", RedisVersionChoice.Auto), ("8.8", RedisVersionChoice.Redis8), ("7.2", RedisVersionChoice.Redis7))
         with
     { IsRuntimeMutable = true };
     public static readonly Setting<string> Bind = TextSetting(Network, "bind", "127.0.0.1",
@@ -395,7 +402,7 @@ public static class SettingTable
     public static IReadOnlyList<Setting> All { get; } =
     [
         Port, PeerPort, HttpPort, ClusterPort, MemcachedSettings.Port, SqlSettings.Port, Bind,
-        InfoClusterEnabled, UnixSocketSettings.File, UnixSocketSettings.Permissions,
+        InfoClusterEnabled, RedisVersion, UnixSocketSettings.File, UnixSocketSettings.Permissions,
         EventLoops, IoUring, Advertise, AdvertisePeerPort, AdvertiseHttpPort, AdvertiseClusterPort,
         .. SentinelSettings.All,
         FirstNodes, Seeds, ClusterName, ClusterSecret, PreviousClusterSecret, DataCenter, Rack, Weight, Partitions,

@@ -1,3 +1,4 @@
+using Torc.Protocols.Resp;
 using Torc.Scripts.Running;
 using Torc.Scripts.Values;
 
@@ -16,9 +17,12 @@ internal sealed class GlobalTables
 
     private readonly JsonOptions _json = new();
     private readonly RedisRandom _random = new();
+    private readonly LibraryTable _redis;
+    private RedisRelease _release = RedisRelease.Redis8;
 
     public GlobalTables(LuaState state, Prelude prelude)
     {
+        _redis = new LibraryTable(state);
         ForScripts = CreateForScripts(state, prelude);
         ForFunctionLoad = CreateForLoading(state);
     }
@@ -32,6 +36,17 @@ internal sealed class GlobalTables
     {
         _json.CopyFrom(JsonOptions.Default);
         _random.Seed(seed);
+    }
+
+    /// <summary>
+    /// Sets the version that scripts and functions see. It does not apply to FUNCTION LOAD, which must have the same
+    /// outcome on every node.
+    /// </summary>
+    public void Report(RedisRelease release)
+    {
+        if (release != _release)
+            RedisLibrary.SetVersion(_redis, release);
+        _release = release;
     }
 
     public void SetArguments(LuaTable? keys, LuaTable? arguments)
@@ -54,9 +69,8 @@ internal sealed class GlobalTables
         StructLibrary.Add(AddLibrary("struct"));
         JsonLibrary.Add(AddLibrary("cjson"), _json);
         MessagePackLibrary.Add(AddLibrary("cmsgpack"));
-        LibraryTable redis = AddLibrary("redis");
-        RedisLibrary.Add(redis);
-        globals.Add("server", redis.Table); // Valkey's alias for the redis table
+        RedisLibrary.Add(_redis);
+        globals.Add("redis", _redis.Table).Add("server", _redis.Table); // "server" is Valkey's name
         AddLibrary("os").Add("clock", call => call.Return(ElapsedSeconds(state)));
         state.StringMetatable = new LibraryTable(state).Add("__index", text.Table).Table;
         LibraryTable.MakeReadOnly(state.StringMetatable);

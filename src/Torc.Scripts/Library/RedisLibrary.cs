@@ -8,9 +8,6 @@ namespace Torc.Scripts.Library;
 /// <summary>The table <c>redis</c>. Commands are written to <see cref="LuaState.Command"/>, and the host runs them.</summary>
 internal static class RedisLibrary
 {
-    private const string Version = "7.2.0";
-    private const int VersionNumber = 0x00070200;
-
     private static readonly string[] LogLevels = ["LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"];
 
     public static void Add(LibraryTable table)
@@ -34,10 +31,13 @@ internal static class RedisLibrary
     /// <summary>Adds logging and the version constants, which are also available during FUNCTION LOAD.</summary>
     public static void AddLogAndVersion(LibraryTable table)
     {
-        table.Add("log", Log).Add("REDIS_VERSION", Version).Add("REDIS_VERSION_NUM", VersionNumber);
+        SetVersion(table.Add("log", Log), RedisRelease.Redis8);
         for (int level = 0; level < LogLevels.Length; level++)
             table.Add(LogLevels[level], level);
     }
+
+    public static void SetVersion(LibraryTable table, RedisRelease release) =>
+        table.Add("REDIS_VERSION", release.Text).Add("REDIS_VERSION_NUM", release.Number);
 
     /// <summary>Creates a Lua error in the same form as a command's error reply.</summary>
     public static LuaError Error(string message, Heap heap) => new(ErrorTable(message, heap));

@@ -22,16 +22,57 @@ public sealed class SpellingQuery : IndexQuery
 {
     private const int WordsMax = 64;
     private const int BytesPerSuggestion = 64;
+    private const int DictionariesMax = 8;
+
+    /// <summary>Limits the terms of the included dictionaries times the unknown words, to a few milliseconds.</summary>
+    private const int ComparisonsMax = 100_000;
 
     private readonly byte[][] _words;
+    private readonly int _distance;
+    private readonly List<(byte[] Name, bool IsIncluded)> _dictionaries;
 
-    private SpellingQuery(Query query, byte[][] words)
-        : base(query) => _words = words;
+    private SpellingQuery(Query query, byte[][] words, int distance, List<(byte[], bool)> dictionaries)
+        : base(query) => (_words, _distance, _dictionaries) = (words, distance, dictionaries);
 
     public static bool TryParse(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
         [NotNullWhen(true)] out IndexQuery? request, [NotNullWhen(false)] out string? error) =>
         SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out request, out error);
+
+    /// <summary>
+    /// Applies the TERMS options to the merged result. An excluded dictionary's words count as correct, and an included
+    /// dictionary's terms are suggested too. Returns an error message, or null on success.
+    /// </summary>
+    /// <param name="merged">The result of all partitions.</param>
+    /// <param name="termsOf">Returns the terms of a dictionary, which are empty if it does not exist.</param>
+    public string? ApplyDictionaries(Partial merged, Func<byte[], byte[][]> termsOf)
+    {
+        var result = (Suggestions)merged;
+        long comparisons = 0;
+        foreach ((byte[] name, bool isIncluded) in _dictionaries.OrderBy(static named => named.IsIncluded))
+        {
+            if (termsOf(name) is not { Length: > 0 } terms)
+                return $"Dict does not exist: {SearchException.Quote(name)}";
+            int[] unknown = result.UnknownWords();
+            if (!isIncluded)
+            {
+                var correct = new HashSet<byte[]>(terms, BytesComparer.Instance);
+                result.Excluded.UnionWith(unknown.Where(index => correct.Contains(_words[index])));
+                continue;
+            }
+            comparisons += (long)unknown.Length * terms.Length;
+            if (comparisons > ComparisonsMax)
+                return $"ERR FT.SPELLCHECK compares at most {ComparisonsMax} pairs of a word and a dictionary term; "
+                    + "check fewer words at a time";
+            foreach (int index in unknown)
+            {
+                var pattern = new TermPattern(PatternKind.Fuzzy, _words[index], _distance);
+                foreach (byte[] term in terms.Where(term => pattern.Matches(term)))
+                    result.Similar[index].TryAdd(term, 0);
+            }
+        }
+        return null;
+    }
 
     public override Partial NewPartial() => new Suggestions(_words);
 
@@ -55,23 +96,34 @@ public sealed class SpellingQuery : IndexQuery
         ReadOnlySpan<byte> text = arguments.Bytes("a query");
         var options = new QueryOptions { IsVerbatim = true };
         int distance = 1;
+        List<(byte[], bool)> dictionaries = [];
         while (!arguments.AtEnd)
         {
             if (arguments.Take("DISTANCE"))
                 distance = (int)arguments.Integer("DISTANCE", 1, 4);
             else if (arguments.Take("TERMS"))
-                throw new SearchException(
-                    "ERR Dict does not exist: custom dictionaries are not supported, so omit TERMS");
+                dictionaries.Add(ReadDictionary(arguments));
             else if (!options.TryRead(arguments))
                 throw arguments.UnknownArgumentError();
         }
+        if (dictionaries.Count > DictionariesMax)
+            throw new SearchException($"ERR FT.SPELLCHECK takes at most {DictionariesMax} dictionaries");
         options.Apply(limits);
         TermClause[] words = [.. Query.Parse(definition, text, options).ScoredClauses.Select(scored => scored.Clause).OfType<TermClause>()
             .Where(word => word.Term.Length is > 0 and <= TermPattern.TextBytesMax).DistinctBy(word => word.Term, BytesComparer.Instance)];
         if (words.Length > WordsMax)
             throw new SearchException($"ERR FT.SPELLCHECK takes at most {WordsMax} words");
         Clause[] similar = [.. words.Select(word => new OptionalClause(new PatternClause(word.Fields, new TermPattern(PatternKind.Fuzzy, word.Term, distance))))];
-        return new SpellingQuery(new Query(definition, options, new AndClause([new AllClause(), .. similar])), [.. words.Select(word => word.Term)]);
+        var query = new Query(definition, options, new AndClause([new AllClause(), .. similar]));
+        return new SpellingQuery(query, [.. words.Select(word => word.Term)], distance, dictionaries);
+    }
+
+    private static (byte[] Name, bool IsIncluded) ReadDictionary(ArgumentReader arguments)
+    {
+        bool isIncluded = arguments.Take("INCLUDE");
+        if (!isIncluded && !arguments.Take("EXCLUDE"))
+            throw new SearchException("ERR TERMS requires INCLUDE or EXCLUDE, and a dictionary");
+        return (arguments.Bytes("a dictionary").ToArray(), isIncluded);
     }
 
     private sealed class Suggestions(byte[][] words) : Partial
@@ -82,6 +134,16 @@ public sealed class SpellingQuery : IndexQuery
         /// For each query word, the document count of every similar word, including the query word itself.
         /// </summary>
         public Dictionary<byte[], long>[] Similar { get; } = [.. words.Select(_ => new Dictionary<byte[], long>(BytesComparer.Instance))];
+
+        /// <summary>The positions of the words that an excluded dictionary has. They are never encoded.</summary>
+        public HashSet<int> Excluded { get; } = [];
+
+        /// <summary>Returns the positions of the words that no document or excluded dictionary has.</summary>
+        public int[] UnknownWords() =>
+        [
+            .. Enumerable.Range(0, words.Length)
+                .Where(index => Similar[index].GetValueOrDefault(words[index]) == 0 && !Excluded.Contains(index)),
+        ];
 
         public override void Encode(ByteWriter to)
         {
@@ -110,7 +172,7 @@ public sealed class SpellingQuery : IndexQuery
 
         public override void WriteReply(ByteWriter to, RespProtocol protocol)
         {
-            int[] unknown = [.. Enumerable.Range(0, words.Length).Where(index => !Similar[index].ContainsKey(words[index]))];
+            int[] unknown = UnknownWords();
             bool isResp2 = protocol == RespProtocol.Resp2;
             to.Write(isResp2 ? default : "%1\r\n+results\r\n"u8);
             if (isResp2)

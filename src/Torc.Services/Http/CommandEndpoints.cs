@@ -93,7 +93,7 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
     private async Task<IResult> DescribeUser(HttpIdentity caller, CancellationToken cancelled) =>
         await WithSession(caller, session => Task.FromResult(new DashboardUser(
             session.Login.UserText, caller.IsGuest && caller.Certificate?.User is null,
-            [.. Commands.Keys.Where(session.Login.MayRunCommand)])), cancelled) is { } user
+            [.. Commands.Keys.Where(name => session.Login.MayRunCommand(name))])), cancelled) is { } user
             ? TypedResults.Json(user, DashboardJson.Default.DashboardUser)
             : Unauthorized(caller);
 

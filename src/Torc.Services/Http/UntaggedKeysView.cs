@@ -36,7 +36,8 @@ internal static class UntaggedKeysView
     {
         string[] examples =
         [
-            .. keys.Examples.Where(name => reader.MayRead(name, isPrefix: name.Length >= UntaggedKeys.NameBytesMax))
+            .. keys.Examples
+                .Where(name => reader.MayRead(keys.Database, name, isPrefix: name.Length >= UntaggedKeys.NameBytesMax))
                 .Select(Escape),
         ];
         return new UntaggedKeysStatus(keys.Database, examples.Length > 0 ? Escape(keys.Prefix) : "", examples);

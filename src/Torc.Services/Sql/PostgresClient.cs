@@ -133,12 +133,12 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
 
     private void CheckPermission()
     {
-        if (!_inner.Client.Session.Login.MayRunCommand("torc.sql"))
+        if (!_inner.Client.Session.Login.MayRunCommand("torc.sql", database: 0))
             throw new SqlException(SqlState.NoPrivilege,
                 $"user {SqlException.Quote(User)} may not run SQL")
             {
                 Hint = "Grant the permission with ACL SETUSER "
-                + "and +torc.sql."
+                + "and +torc.sql. The user also needs access to database 0."
             };
     }
 

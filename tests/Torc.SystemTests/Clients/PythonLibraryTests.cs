@@ -1,4 +1,5 @@
 using Torc.SystemTests.Harness;
+using Torc.SystemTests.Pages;
 using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Clients;
@@ -31,6 +32,18 @@ public sealed class PythonLibraryTests(SharedCluster shared)
         string script = Path.Combine(Tool.Scripts, "python", "vector_library.py");
 
         ToolResult result = Tool.Run(python, ["-B", script, $"{shared.Cluster[0].Port}"]);
+
+        result.ShouldSucceed().Output.Trim().ShouldBe("ok");
+    }
+
+    /// <summary>Debian's redis-py is too old to have a client-side cache.</summary>
+    [SystemFact]
+    public void The_client_side_cache_of_redis_py_serves_reads_until_another_node_changes_the_key()
+    {
+        string script = Path.Combine(Tool.Scripts, "python", "caching.py");
+        string[] ports = [.. shared.Cluster.Nodes.Select(static node => $"{node.Port}")];
+
+        ToolResult result = Tool.Run($"{ClientExample.Installed}/bin/python", ["-B", script, .. ports]);
 
         result.ShouldSucceed().Output.Trim().ShouldBe("ok");
     }

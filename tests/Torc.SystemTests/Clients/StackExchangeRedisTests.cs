@@ -32,6 +32,22 @@ public sealed class StackExchangeRedisTests(SharedCluster shared)
     }
 
     [SystemFact]
+    public void A_lock_is_extended_and_released_with_the_conditional_commands_of_Redis_8()
+    {
+        using ConnectionMultiplexer connection = Connect(shared.Cluster[0]);
+        IDatabase database = connection.GetDatabase();
+        connection.GetServers()[0].Features.DeleteWithValueCheck.ShouldBeTrue();
+
+        database.LockTake("se:lock", "mine", TimeSpan.FromMinutes(1)).ShouldBeTrue();
+        database.LockExtend("se:lock", "other", TimeSpan.FromHours(9)).ShouldBeFalse();
+        database.LockExtend("se:lock", "mine", TimeSpan.FromHours(1)).ShouldBeTrue();
+        database.KeyTimeToLive("se:lock")!.Value.TotalMinutes.ShouldBeInRange(50, 60);
+        database.LockRelease("se:lock", "other").ShouldBeFalse();
+        database.LockRelease("se:lock", "mine").ShouldBeTrue();
+        database.KeyExists("se:lock").ShouldBeFalse();
+    }
+
+    [SystemFact]
     public void Many_calls_in_flight_over_all_nodes_get_their_own_replies()
     {
         const int keys = 2_000;

@@ -55,7 +55,7 @@ internal static class ClientExample
         """;
 
     /// <summary>Where <c>.ci/setup</c> installs Go, go-redis and a newer redis-py than Debian has.</summary>
-    private static readonly string Installed = Path.Combine(
+    internal static readonly string Installed = Path.Combine(
         Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache/torc-clients");
 
     /// <param name="library">The library's name on the page.</param>

@@ -345,6 +345,22 @@ public class ClusterClientTests
         node.Call("INFO", "cluster").ShouldContain("cluster_enabled:1");
     }
 
+    [Theory]
+    [InlineData("CLUSTER INFO")]
+    [InlineData("CLUSTER SLOTS")]
+    [InlineData("CLUSTER NODES")]
+    [InlineData("CLUSTER SHARDS")]
+    [InlineData("CLUSTER COUNTKEYSINSLOT 1")]
+    public void A_port_that_reports_cluster_mode_as_disabled_refuses_CLUSTER_as_Redis_does(string command)
+    {
+        const string Disabled = "-ERR This instance has cluster support disabled";
+        LoopNode node = new LoopCluster(1, options: new() { ReportsClusterEnabled = false })[0];
+        node.CallPipelined(command).ShouldBe(Disabled);
+        node.CallPipelined("MULTI", command, "EXEC").ShouldEndWith(Disabled);
+        node.Reconnect(isClusterClient: true);
+        node.CallAndWait(command.Split(' ')).ShouldNotStartWith("-");
+    }
+
     [Fact]
     public void The_cluster_port_has_one_database_and_reports_cluster_mode()
     {

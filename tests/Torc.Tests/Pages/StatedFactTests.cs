@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Torc.Commands.Administration;
+using Torc.Protocols.Resp;
 using Torc.Tests.Architecture;
 
 namespace Torc.Tests.Pages;
@@ -9,7 +9,7 @@ public sealed class StatedFactTests
 {
     [Fact]
     public void The_manual_names_the_Redis_version_that_Torc_reports() =>
-        Repository.Read("docs/start/coming-from-redis.md").ShouldContain($"report version {RedisVersion.Text}.");
+        Repository.Read("docs/start/coming-from-redis.md").ShouldContain($"report version {RedisRelease.Redis8.Text}.");
 
     [Fact]
     public void The_upgrade_guide_lists_every_release_with_its_level()

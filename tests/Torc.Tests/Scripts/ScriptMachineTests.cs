@@ -1,4 +1,3 @@
-using Torc.Commands.Administration;
 using Torc.Protocols.Resp;
 using Torc.Scripts;
 
@@ -68,7 +67,7 @@ public sealed class ScriptMachineTests
 
     [Fact]
     public void Scripts_see_the_version_that_INFO_reports() =>
-        _player.Play("return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}").ShouldBe($"*2\\r\\n$5\\r\\n{RedisVersion.Text}\\r\\n:{0x00070200}\\r\\n");
+        _player.Play("return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}").ShouldBe($"*2\\r\\n$5\\r\\n8.8.0\\r\\n:{0x00080800}\\r\\n");
 
     [Fact]
     public void Logs_reach_the_host()

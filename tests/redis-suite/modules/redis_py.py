@@ -1,5 +1,4 @@
 """Runs redis-py's tests of search, JSON and time series: synchronous and asyncio, in RESP2 and RESP3."""
-import os
 import subprocess
 import sys
 import tempfile
@@ -22,11 +21,10 @@ def run_protocol(checkout: Path, port: int, protocol: int) -> list[Result]:
     with tempfile.NamedTemporaryFile(suffix=".xml") as report:
         subprocess.run(
             [sys.executable, "-B", "-m", "pytest", "-q", "--tb=no", "-rN", "-o", "filterwarnings=",
-             "-m", "not onlycluster", "-p", "no:cacheprovider", "-p", "modules.version_plugin",
+             "-m", "not onlycluster", "-p", "no:cacheprovider",
              f"--junitxml={report.name}", f"--redis-url={url}", f"--redis-mod-url={url}", f"--protocol={protocol}",
              *FILES],
-            cwd=checkout, env=os.environ | {"PYTHONPATH": str(Path(__file__).resolve().parents[1])},
-            timeout=SECONDS_MAX, check=False)
+            cwd=checkout, timeout=SECONDS_MAX, check=False)
         return [result_of(test) for test in ElementTree.parse(report.name).iter("testcase")]
 
 

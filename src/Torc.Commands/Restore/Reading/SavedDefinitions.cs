@@ -20,6 +20,13 @@ public sealed class SavedDefinitions(SavedCluster cluster)
     /// <summary>The search indexes with their synonyms and aliases. SQL tables are indexes too.</summary>
     public IReadOnlyList<Definition> Indexes => field ??= ReadIndexes();
 
+    /// <summary>The dictionaries of FT.DICTADD.</summary>
+    public IReadOnlyList<Definition> Dictionaries => field ??=
+    [
+        .. IndexCatalog.Decode(cluster.Map.Indexes.Span).Dictionaries.ByName.Select(static pair => new Definition(
+            pair.Key, [[.. pair.Value.Prepend(pair.Key).Prepend("FT.DICTADD").Select(SpellingDictionaries.BytesOf)]])),
+    ];
+
     public IReadOnlyList<Definition> Libraries => field ??= ReadSources(ScriptStore.FunctionsKey.ToArray(), Words("FUNCTION LOAD REPLACE"));
 
     /// <summary>The scripts that were stored with SCRIPT LOAD.</summary>
@@ -57,6 +64,8 @@ public sealed class SavedDefinitions(SavedCluster cluster)
         string reset = $"ACL SETUSER {user.Name} off resetpass resetkeys resetchannels -@all clearselectors";
         if (targetLevel >= ClusterLevel.RateLimits)
             reset += " " + RateLimits.ResetRules;
+        if (targetLevel >= ClusterLevel.DatabaseRules)
+            reset += " " + DatabaseRights.Unrestricted.Rule;
         return new(NameOf(user), [[.. Words(reset), .. Words(user.AclLine)[2..]]]);
     }
 

@@ -26,6 +26,7 @@ internal sealed record IndexEntry(IndexDefinition Definition, ulong CreatedEpoch
 ///  index: creation epoch u64 | revision u64 | created ms i64 | definition blob
 ///  alias: name blob | creation epoch of its index u64
 /// </code>
+/// If there are <see cref="SpellingDictionaries"/>, the format is 2 and they follow the aliases.
 /// </summary>
 internal sealed record IndexCatalog(ImmutableSortedDictionary<string, IndexEntry> Indexes, ImmutableSortedDictionary<string, ulong> Aliases)
 {
@@ -39,11 +40,15 @@ internal sealed record IndexCatalog(ImmutableSortedDictionary<string, IndexEntry
     /// <summary>As in Redis, only database 0 can be indexed.</summary>
     public const byte Keyspace = 0;
 
-    private const byte Format = 1;
+    private const byte Format = 1, FormatWithDictionaries = 2;
 
     public static IndexCatalog Empty { get; } = new(
         ImmutableSortedDictionary.Create<string, IndexEntry>(StringComparer.Ordinal),
         ImmutableSortedDictionary.Create<string, ulong>(StringComparer.Ordinal));
+
+    public SpellingDictionaries Dictionaries { get; init; } = SpellingDictionaries.Empty;
+
+    public bool IsEmpty => Indexes.IsEmpty && Dictionaries.ByName.IsEmpty;
 
     /// <summary>Finds an index by its name or an alias.</summary>
     public IndexEntry? Find(string name) => Indexes.GetValueOrDefault(name)
@@ -52,15 +57,19 @@ internal sealed record IndexCatalog(ImmutableSortedDictionary<string, IndexEntry
     public IndexCatalog With(IndexEntry index) => this with { Indexes = Indexes.SetItem(index.Name, index) };
 
     /// <summary>Returns the catalog without an index and its aliases.</summary>
-    public IndexCatalog Without(IndexEntry index) =>
-        new(Indexes.Remove(index.Name), Aliases.RemoveRange(Aliases.Where(alias => alias.Value == index.CreatedEpoch).Select(static alias => alias.Key)));
+    public IndexCatalog Without(IndexEntry index) => this with
+    {
+        Indexes = Indexes.Remove(index.Name),
+        Aliases = Aliases.RemoveRange(
+            Aliases.Where(alias => alias.Value == index.CreatedEpoch).Select(static alias => alias.Key)),
+    };
 
     public byte[] Encode()
     {
-        if (Indexes.IsEmpty)
+        if (IsEmpty)
             return [];
         using var to = new ByteWriter();
-        to.WriteByte(Format);
+        to.WriteByte(Dictionaries.ByName.IsEmpty ? Format : FormatWithDictionaries);
         to.WriteUInt16((ushort)Indexes.Count);
         foreach (IndexEntry index in Indexes.Values)
         {
@@ -75,6 +84,8 @@ internal sealed record IndexCatalog(ImmutableSortedDictionary<string, IndexEntry
             to.WriteBlob(Encoding.UTF8.GetBytes(name));
             to.WriteUInt64(createdEpoch);
         }
+        if (!Dictionaries.ByName.IsEmpty)
+            Dictionaries.Encode(to);
         return to.Written.ToArray();
     }
 
@@ -88,7 +99,8 @@ internal sealed record IndexCatalog(ImmutableSortedDictionary<string, IndexEntry
         if (bytes.IsEmpty)
             return catalog;
         var from = new ByteReader(bytes);
-        Check.That(from.ReadByte() == Format);
+        byte format = from.ReadByte();
+        Check.That(format is Format or FormatWithDictionaries);
         for (int left = from.ReadUInt16(); left > 0; left--)
         {
             (ulong createdEpoch, ulong revision, long createdMs) = (from.ReadUInt64(), from.ReadUInt64(), from.ReadInt64());
@@ -97,6 +109,8 @@ internal sealed record IndexCatalog(ImmutableSortedDictionary<string, IndexEntry
         }
         for (int left = from.ReadUInt16(); left > 0; left--)
             catalog = catalog with { Aliases = catalog.Aliases.SetItem(Encoding.UTF8.GetString(from.ReadBlob()), from.ReadUInt64()) };
+        if (format == FormatWithDictionaries)
+            catalog = catalog with { Dictionaries = SpellingDictionaries.Decode(ref from) };
         Check.That(from.IsFullyRead);
         return catalog;
     }

@@ -134,11 +134,11 @@ public sealed class AccessControl(TorcNode node)
         CommandSpec spec = node.Commands.FindPublic(AclStrings.Bytes(command))!;
         using var arguments = new CommandBuffer();
         UserTable tableForAnonymous = honorsRequirePass ? users.Table : users.WithoutRequirePass;
-        if (tableForAnonymous.AllowsAnonymous && tableForAnonymous.Default.Authorize(spec, arguments).IsNone)
+        if (tableForAnonymous.AllowsAnonymous && tableForAnonymous.Default.Authorize(spec, arguments, null).IsNone)
             return HttpVerdict.Allowed;
         if (Authenticate(users, caller, spec, now) is not { } user)
             return HttpVerdict.Unauthenticated;
-        Denial denial = user.Authorize(spec, arguments);
+        Denial denial = user.Authorize(spec, arguments, database: null);
         if (denial.IsNone)
             return HttpVerdict.Allowed;
         LogDenial(denial, caller, user, spec, now);

@@ -38,6 +38,9 @@ internal sealed class CommandRights
 
     public bool AllowsAll => _rules is [Everything];
 
+    /// <summary>Whether the command is allowed with any arguments.</summary>
+    public bool Allows(CommandSpec spec) => _allowed[spec.Number];
+
     /// <summary>
     /// Whether the command is allowed. Commands that need no login, such as AUTH and QUIT, always are.
     /// </summary>

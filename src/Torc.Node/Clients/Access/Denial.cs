@@ -10,6 +10,7 @@ namespace Torc.Node.Clients.Access;
 public enum DenialReason
 {
     None,
+    Database,
     Command,
     Key,
     Channel,
@@ -31,7 +32,7 @@ internal enum CommandOrigin
 /// The reason why a user may not run a command, with the matching Redis error. <see cref="DenialLog"/> records it.
 /// </summary>
 /// <param name="Reason">The check that failed, or None if the command is allowed.</param>
-/// <param name="ArgumentIndex">The index of the denied key or channel among the arguments.</param>
+/// <param name="ArgumentIndex">The index of the denied key, channel or database among the arguments, or 0.</param>
 internal readonly record struct Denial(DenialReason Reason, int ArgumentIndex = 0)
 {
     public bool IsNone => Reason == DenialReason.None;
@@ -42,23 +43,25 @@ internal readonly record struct Denial(DenialReason Reason, int ArgumentIndex = 
     public bool PassedMoreChecksThan(Denial other) =>
         Reason > other.Reason || (Reason == other.Reason && ArgumentIndex > other.ArgumentIndex);
 
-    /// <summary>Returns the command name, key or channel that was denied.</summary>
+    /// <summary>Returns the command name, key, channel or database number that was denied.</summary>
     public ReadOnlySpan<byte> DeniedName(CommandSpec spec, CommandBuffer arguments) =>
-        Reason == DenialReason.Command ? spec.NameBytes : arguments[ArgumentIndex];
+        ArgumentIndex == 0 ? spec.NameBytes : arguments[ArgumentIndex];
 
     /// <summary>The error that Redis 7.2 and later return.</summary>
     public string Error(User user, CommandSpec spec, CommandOrigin origin) =>
         (origin == CommandOrigin.Lua ? "ERR ACL failure in script: " : "NOPERM ")
         + (Reason == DenialReason.Command
             ? $"User {Login.Truncate(AclStrings.Bytes(user.Name))} has no permissions to run the '{spec.Name}' command"
-            : $"No permissions to access a {ReasonName}");
+            : $"No permissions to access {(Reason == DenialReason.Database ? "" : "a ")}{ReasonName}");
 
     /// <summary>
-    /// Returns the reply of ACL DRYRUN, which names the key or channel. The wording stays as in earlier Torc releases.
+    /// Returns the reply of ACL DRYRUN, which names the key or channel. The wording stays as in earlier Torc releases,
+    /// and is Valkey's for a database.
     /// </summary>
-    public string Explain(CommandSpec spec, CommandBuffer arguments) =>
-        $"This user has no permissions to {(Reason == DenialReason.Command ? "run" : "access")} "
-        + $"the '{AclStrings.Of(DeniedName(spec, arguments))}' {ReasonName}";
+    public string Explain(User user, CommandSpec spec, CommandBuffer arguments) => Reason == DenialReason.Database
+        ? $"User {user.Name} has no permissions to access database {AclStrings.Of(DeniedName(spec, arguments))}"
+        : $"This user has no permissions to {(Reason == DenialReason.Command ? "run" : "access")} "
+            + $"the '{AclStrings.Of(DeniedName(spec, arguments))}' {ReasonName}";
 
     /// <summary>Returns the error for a command that needs access to all keys with a prefix.</summary>
     public static string PrefixError(CommandSpec spec, KeyRights needed) =>
@@ -72,6 +75,7 @@ internal readonly record struct Denial(DenialReason Reason, int ArgumentIndex = 
         + Reason switch
         {
             DenialReason.Command => "execute the command or subcommand",
+            DenialReason.Database => "access the database",
             DenialReason.Key => "touch the specified keys",
             _ => "access one of the channels used as arguments",
         };

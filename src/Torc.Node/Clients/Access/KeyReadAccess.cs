@@ -10,6 +10,5 @@ public sealed class KeyReadAccess
     public static KeyReadAccess Nobody { get; } = new(null);
 
     /// <summary>Whether the user may read a key, or every key that begins with a prefix.</summary>
-    public bool MayRead(byte[] name, bool isPrefix) => _user?.Selectors.Any(selector =>
-        isPrefix ? selector.AllowsPrefix(name, KeyRights.Read) : selector.AllowsKey(name, KeyRights.Read)) == true;
+    public bool MayRead(int database, byte[] name, bool isPrefix) => _user?.MaySeeKey(database, name, isPrefix) == true;
 }

@@ -161,14 +161,15 @@ public sealed class Login
 
     /// <summary>
     /// Whether the user may run a command that has no keys, such as <c>info</c> or <c>slowlog|get</c>. Safe to call
-    /// from any thread.
+    /// from any thread. Without a database, it assumes that the user selects an allowed one.
     /// </summary>
-    public bool MayRunCommand(string command)
+    public bool MayRunCommand(string command, int? database = null)
     {
         using var arguments = new CommandBuffer();
         foreach (string word in command.Split('|'))
             arguments.Add(AclStrings.Bytes(word));
-        return FindUserIn(_access.Users)?.Authorize(_session.Node.Commands.FindCalled(arguments, 0)!, arguments).IsNone ?? false;
+        CommandSpec spec = _session.Node.Commands.FindCalled(arguments, 0)!;
+        return FindUserIn(_access.Users)?.Authorize(spec, arguments, database).IsNone ?? false;
     }
 
     /// <summary>Logs in for AUTH and HELLO. After a wrong password, the connection keeps its previous user.</summary>
@@ -204,7 +205,9 @@ public sealed class Login
                 CreateAuditRecord(request, origin, AuditRecord.Denied) with { Reason = "noauth", Arguments = [] });
             return false;
         }
-        if (Authorize(request, origin) is { IsNone: false } denial)
+        // A queued command will run in the database that the transaction has selected by then.
+        byte? queuedIn = isFromScript ? null : _session.MultiQueue?.SelectedDatabase;
+        if (Authorize(request, queuedIn ?? request.Keyspace, origin) is { IsNone: false } denial)
         {
             reply.Error(denial.Error(User, request.Spec, origin));
             return false;
@@ -219,16 +222,31 @@ public sealed class Login
     /// </summary>
     internal string? Reauthorize(Request request, bool isAtExec)
     {
-        Denial denial = IsUnrestricted ? default : Authorize(request, isAtExec ? CommandOrigin.Multi : CommandOrigin.TopLevel);
+        CommandOrigin origin = isAtExec ? CommandOrigin.Multi : CommandOrigin.TopLevel;
+        Denial denial = IsUnrestricted ? default : Authorize(request, request.Keyspace, origin);
         return denial.IsNone ? FeedStreamGuard.RefusalOf(_session, request) : isAtExec ? denial.ErrorAtExec
             : denial.Error(User, request.Spec, CommandOrigin.TopLevel);
     }
 
     /// <summary>Whether the user may still run an admitted command. This records no denial.</summary>
-    internal bool MayRun(Request request) => MayRun(request.Spec, request.Arguments);
+    internal bool MayRun(Request request) => MayRun(request.Spec, request.Arguments, request.Keyspace);
 
-    internal bool MayRun(CommandSpec spec, CommandBuffer arguments) =>
-        IsUnrestricted || User.Authorize(spec, arguments, 0, Feeds).IsNone;
+    internal bool MayRun(CommandSpec spec, CommandBuffer arguments, int database) =>
+        IsUnrestricted || User.Authorize(spec, arguments, database, 0, Feeds).IsNone;
+
+    /// <summary>
+    /// Authorizes an admitted command to use a database that it does not name, such as that of a change feed. If it is
+    /// denied, writes the error and returns false.
+    /// </summary>
+    internal bool TryAuthorizeDatabase(Request request, int database, ByteWriter reply)
+    {
+        if (IsUnrestricted || User.MayUseDatabaseWith(request, database))
+            return true;
+        var denial = new Denial(DenialReason.Database);
+        NoteDenied(request, Origin, denial, AclStrings.Bytes($"{database}"));
+        reply.Error(denial.Error(User, request.Spec, Origin));
+        return false;
+    }
 
     /// <summary>
     /// Authorizes an admitted command to access all keys with a prefix. If it is denied, writes the error and returns
@@ -268,17 +286,17 @@ public sealed class Login
         foreach (FeedDefinition feed in Feeds.All)
         {
             if ((FeedKeys.StreamKey(feed, 0).AsSpan().StartsWith(prefix) || Feeds.OwnerOfStream(prefix) == feed)
-                && !User.MayUsePrefixWith(request.Spec, request.Arguments, feed.Prefix, KeyRights.Read))
+                && !User.MayUsePrefixWith(request.Spec, request.Arguments, request.Keyspace, feed.Prefix, KeyRights.Read))
                 return false;
         }
-        return User.MayUsePrefixWith(request.Spec, request.Arguments, prefix, needed);
+        return User.MayUsePrefixWith(request.Spec, request.Arguments, request.Keyspace, prefix, needed);
     }
 
     private CommandOrigin Origin => _session.MultiQueue is null ? CommandOrigin.TopLevel : CommandOrigin.Multi;
 
-    private Denial Authorize(Request request, CommandOrigin origin)
+    private Denial Authorize(Request request, int database, CommandOrigin origin)
     {
-        Denial denial = User.Authorize(request.Spec, request.Arguments, 0, Feeds);
+        Denial denial = User.Authorize(request.Spec, request.Arguments, database, 0, Feeds);
         if (!denial.IsNone)
             NoteDenied(request, origin, denial, denial.DeniedName(request.Spec, request.Arguments));
         return denial;
@@ -319,6 +337,6 @@ public sealed class Login
     internal static string Truncate(ReadOnlySpan<byte> text) => text[..Math.Min(text.Length, DenialLog.SubjectBytesMax)].Text();
 
     /// <summary>Whether a report may show a key's name, or the beginning of it, to this user.</summary>
-    internal bool MaySeeKey(byte[] name, bool isTruncated) => User.Selectors.Any(selector =>
-        isTruncated ? selector.AllowsPrefix(name, KeyRights.Read) : selector.AllowsKey(name, KeyRights.Read));
+    internal bool MaySeeKey(int database, byte[] name, bool isTruncated) =>
+        User.MaySeeKey(database, name, isTruncated);
 }

@@ -28,6 +28,7 @@ internal sealed class MapAuthorization
     private readonly AccessControl _access;
     private readonly CommandSpec _spec;
     private readonly byte[][] _arguments;
+    private readonly int _database;
     private readonly Func<EffectiveUsers, User?> _findCaller;
     private readonly bool _hasDisabledItself; // a connection that disabled its own user may still change the map
     private readonly string _userName;
@@ -46,6 +47,7 @@ internal sealed class MapAuthorization
         _access = session.Node.Access;
         _spec = request.Spec;
         _arguments = [.. Enumerable.Range(0, request.Arguments.Count).Select(at => request.Arguments[at].ToArray())];
+        _database = request.Keyspace;
         _findCaller = session.Login.CaptureUserLookup();
         _hasDisabledItself = session.Login.HasDisabledItself;
         _userName = session.Login.UserName;
@@ -68,11 +70,11 @@ internal sealed class MapAuthorization
         using var arguments = new CommandBuffer();
         foreach (byte[] argument in _arguments)
             arguments.Add(argument);
-        if (user.Authorize(_spec, arguments) is { IsNone: false } denial)
+        if (user.Authorize(_spec, arguments, _database) is { IsNone: false } denial)
             return Deny(denial, denial.DeniedName(_spec, arguments), denial.Error(user, _spec, CommandOrigin.TopLevel));
         foreach ((byte[] prefix, KeyRights needed) in _prefixRights?.Invoke(map) ?? [])
         {
-            if (!user.MayUsePrefixWith(_spec, arguments, prefix, needed))
+            if (!user.MayUsePrefixWith(_spec, arguments, _database, prefix, needed))
                 return Deny(new Denial(DenialReason.Key), [.. prefix, (byte)'*'], Denial.PrefixError(_spec, needed));
         }
         return null;

@@ -51,7 +51,7 @@ internal static class RuleText
     public static bool IsSafeToLog(string rule) =>
         rule.Split(' ').All(static word => word.Trim('(', ')').ToLowerInvariant() is var bare
             && (bare is "" or ['+' or '-' or '~' or '%' or '&', ..] || Keywords.Contains(bare)
-                || RateLimits.IsRule(bare)));
+                || RateLimits.IsRule(bare) || DatabaseRights.IsList(bare)));
 
     public static byte[] Write(UserTable users) =>
         AclStrings.Bytes(string.Concat(users.All.Select(static user => user.AclLine + "\n")));

@@ -6,8 +6,9 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Clients.Access;
 
 /// <summary>
-/// A set of commands, keys and channels that are permitted together. A <see cref="User"/> has one or more selectors,
-/// and may run a command if a single selector permits all of it. A selector changes only before its user is shared.
+/// A set of commands, databases, keys and channels that are permitted together. A <see cref="User"/> has one or more
+/// selectors, and may run a command if a single selector permits all of it. A selector changes only before its user is
+/// shared.
 /// </summary>
 internal sealed class Selector
 {
@@ -24,13 +25,17 @@ internal sealed class Selector
         (Commands, _hasAllChannels) = (new CommandRights(table), hasAllChannels);
 
     public Selector(Selector other) =>
-        (Commands, _keys, _channels, _hasAllKeys, _hasAllChannels) = (
+        (Commands, _keys, _channels, _hasAllKeys, _hasAllChannels, Databases) = (
             new CommandRights(other.Commands), [.. other._keys], [.. other._channels],
-            other._hasAllKeys, other._hasAllChannels);
+            other._hasAllKeys, other._hasAllChannels, other.Databases);
 
     public CommandRights Commands { get; }
 
-    public bool AllowsAll => _hasAllKeys && _hasAllChannels && Commands.AllowsAll;
+    public DatabaseRights Databases { get; private set; } = DatabaseRights.Unrestricted;
+
+    public bool HasDatabaseRule => Databases != DatabaseRights.Unrestricted;
+
+    public bool AllowsAll => _hasAllKeys && _hasAllChannels && Commands.AllowsAll && Databases.AllowsAll;
 
     public bool ReadsAllKeys =>
         _hasAllKeys || _keys.Exists(static key => key.Pattern is [(byte)'*'] && key.Rights.HasFlag(KeyRights.Read));
@@ -46,9 +51,15 @@ internal sealed class Selector
     public IEnumerable<string> ChannelRules =>
         _hasAllChannels ? ["&*"] : _channels.Select(static channel => "&" + AclStrings.Of(channel.Pattern));
 
-    /// <summary>The rules that recreate this selector when applied to a new one.</summary>
+    /// <summary>
+    /// The rules that recreate this selector when applied to a new one. They omit <c>alldbs</c>, which Redis and older
+    /// nodes may not know.
+    /// </summary>
     public IEnumerable<string> Rules =>
-        [.. KeyRules, .. _hasAllChannels ? ChannelRules : ChannelRules.Prepend("resetchannels"), .. Commands.Rules];
+    [
+        .. KeyRules, .. _hasAllChannels ? ChannelRules : ChannelRules.Prepend("resetchannels"),
+        .. Enumerable.Repeat(Databases.Rule, HasDatabaseRule ? 1 : 0), .. Commands.Rules,
+    ];
 
     /// <summary>Applies a rule. Returns an error message, or null on success.</summary>
     /// <param name="rule">A rule in the syntax of ACL SETUSER.</param>
@@ -65,10 +76,12 @@ internal sealed class Selector
                 _hasAllChannels = rule[0] is not ('r' or 'R');
                 _channels.Clear();
                 return null;
-            case "alldbs": // Valkey writes this rule for every user that it does not restrict to some databases
+            case "alldbs" or "resetdbs":
+                Databases = rule[0] is 'r' or 'R' ? DatabaseRights.None : DatabaseRights.Unrestricted;
                 return null;
-            case "resetdbs" or ['d', 'b', '=', ..]:
-                return "Torc cannot restrict a user to some databases; restrict it with key patterns instead";
+            case ['d', 'b', '=', ..]:
+                Databases = DatabaseRights.ParseList(rule, out string? problem) ?? Databases;
+                return problem;
             case "allcommands":
                 return Commands.Apply("+@all", isStored);
             case "nocommands":
@@ -86,12 +99,17 @@ internal sealed class Selector
 
     /// <param name="spec">The command's description.</param>
     /// <param name="arguments">The buffer that contains the command, whose arity has been checked.</param>
+    /// <param name="database">The selected database, or null if it does not matter.</param>
     /// <param name="from">The index of the command's name in the buffer.</param>
     /// <param name="feeds">
     /// The change feeds. Access to a feed's stream also requires read access to the feed's key prefix.
     /// </param>
-    public Denial Authorize(CommandSpec spec, CommandBuffer arguments, int from, FeedTable? feeds = null)
+    public Denial Authorize(
+        CommandSpec spec, CommandBuffer arguments, int? database, int from = 0, FeedTable? feeds = null)
     {
+        if (!Databases.AllowsAll
+            && spec.Databases?.Authorize(Databases, arguments, from, database) is { IsNone: false } denial)
+            return denial;
         if (!Commands.Allows(spec, arguments, from))
             return new Denial(DenialReason.Command);
         if (!_hasAllKeys && spec.KeyNeeds is { } needs)

@@ -61,6 +61,10 @@ internal sealed class User
 
     public bool IsUnrestricted => _selectors[0].AllowsAll;
 
+    public bool HasDatabaseRules => _selectors.Exists(static selector => selector.HasDatabaseRule);
+
+    public bool MayUseAllDatabases => _selectors.Exists(static selector => selector.Databases.AllowsAll);
+
     /// <summary>A hash of the user's permissions, with which two nodes check that they agree on them.</summary>
     public ulong RulesDigest => _rulesDigest != 0 ? _rulesDigest : _rulesDigest = StableHash.Hash64(
         AclStrings.Bytes(string.Join('\n', _selectors.SelectMany(static selector => selector.Rules.Prepend(NextSelector)))));
@@ -144,16 +148,18 @@ internal sealed class User
 
     /// <param name="spec">The command's description.</param>
     /// <param name="arguments">The buffer that contains the command, whose arity has been checked.</param>
+    /// <param name="database">The selected database, or null if it does not matter.</param>
     /// <param name="from">The index of the command's name in the buffer.</param>
     /// <param name="feeds">
     /// The change feeds. Access to a feed's stream also requires read access to the feed's key prefix.
     /// </param>
-    public Denial Authorize(CommandSpec spec, CommandBuffer arguments, int from = 0, FeedTable? feeds = null)
+    public Denial Authorize(
+        CommandSpec spec, CommandBuffer arguments, int? database, int from = 0, FeedTable? feeds = null)
     {
         Denial furthest = default;
         foreach (Selector selector in _selectors)
         {
-            Denial denial = selector.Authorize(spec, arguments, from, feeds);
+            Denial denial = selector.Authorize(spec, arguments, database, from, feeds);
             if (denial.IsNone)
                 return denial;
             furthest = denial.PassedMoreChecksThan(furthest) ? denial : furthest;
@@ -164,33 +170,51 @@ internal sealed class User
     /// <summary>
     /// Whether a command may read all keys, as it must if it computes key names at run time like <c>SORT … BY</c>.
     /// </summary>
-    public bool MayReadAllKeysWith(CommandSpec spec, CommandBuffer arguments) =>
-        _selectors.Exists(selector => selector.ReadsAllKeys && selector.Authorize(spec, arguments, 0).IsNone);
+    public bool MayReadAllKeysWith(Request call) =>
+        _selectors.Exists(selector => selector.ReadsAllKeys && Allows(selector, call));
 
     /// <summary>Whether a command may read a key that is not among its arguments.</summary>
-    public bool MayReadWith(CommandSpec spec, CommandBuffer arguments, byte[] key) => _selectors.Exists(
-        selector => selector.AllowsKey(key, KeyRights.Read) && selector.Authorize(spec, arguments, 0).IsNone);
+    public bool MayReadWith(Request call, byte[] key) =>
+        _selectors.Exists(selector => selector.AllowsKey(key, KeyRights.Read) && Allows(selector, call));
+
+    /// <summary>Whether a command may use a database that is neither selected nor among its arguments.</summary>
+    public bool MayUseDatabaseWith(Request call, int database) =>
+        _selectors.Exists(selector => selector.Databases.Allows(database) && Allows(selector, call));
+
+    /// <summary>Whether a selector allows both a database and a command that has no arguments.</summary>
+    public bool MayUseDatabaseWith(CommandSpec spec, int database) =>
+        _selectors.Exists(selector => selector.Databases.Allows(database) && selector.Commands.Allows(spec));
+
+    /// <summary>Whether a report may show the name of a key, or of any key with a prefix, to this user.</summary>
+    public bool MaySeeKey(int database, byte[] name, bool isPrefix) => _selectors.Exists(selector =>
+        selector.Databases.Allows(database)
+        && (isPrefix ? selector.AllowsPrefix(name, KeyRights.Read) : selector.AllowsKey(name, KeyRights.Read)));
 
     /// <summary>Whether a command may access all keys with the given prefix.</summary>
-    public bool MayUsePrefixWith(CommandSpec spec, CommandBuffer arguments, ReadOnlySpan<byte> prefix, KeyRights needed)
+    public bool MayUsePrefixWith(
+        CommandSpec spec, CommandBuffer arguments, int database, ReadOnlySpan<byte> prefix, KeyRights needed)
     {
         foreach (Selector selector in _selectors)
         {
-            if (selector.AllowsPrefix(prefix, needed) && selector.Authorize(spec, arguments, 0).IsNone)
+            if (selector.AllowsPrefix(prefix, needed) && selector.Authorize(spec, arguments, database).IsNone)
                 return true;
         }
         return false;
     }
 
-    public bool MaySubscribe(TopicKind kind, ReadOnlySpan<byte> name)
+    /// <summary>Whether the user may use a channel or pattern, for the notifications of a database if given.</summary>
+    public bool MaySubscribe(TopicKind kind, ReadOnlySpan<byte> name, int? database = null)
     {
         foreach (Selector selector in _selectors)
         {
-            if (selector.AllowsTopic(kind, name))
+            if (selector.AllowsTopic(kind, name) && (database is null || selector.Databases.Allows(database.Value)))
                 return true;
         }
         return false;
     }
+
+    private static bool Allows(Selector selector, Request call) =>
+        selector.Authorize(call.Spec, call.Arguments, call.Keyspace).IsNone;
 
     private string? Apply(string rule, bool allChannelsByDefault)
     {

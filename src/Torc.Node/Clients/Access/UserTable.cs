@@ -20,12 +20,16 @@ internal sealed class UserTable
         foreach (User user in users)
             _byName[user.Name] = user;
         Default = _byName[User.DefaultName];
+        HasDatabaseRules = All.Any(static user => user.HasDatabaseRules);
     }
 
     public IReadOnlyCollection<User> All => _byName.Values;
 
     /// <summary>The user that a connection has until it logs in.</summary>
     public User Default { get; }
+
+    /// <summary>Whether any user is restricted to some databases.</summary>
+    public bool HasDatabaseRules { get; }
 
     /// <summary>Whether clients may run commands without logging in.</summary>
     public bool AllowsAnonymous => Default is { IsOn: true, NeedsNoPassword: true };

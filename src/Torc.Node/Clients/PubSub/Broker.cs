@@ -64,10 +64,12 @@ public sealed class Broker
         _notifications = new KeyNotifications(node, _topics, _announcements);
         Monitors = new Monitors(this);
         _tracker = new Tracker(node, this, _announcements);
-        _revocations = new Revocations(node, this);
+        _revocations = new Revocations(node, this, _tracker);
     }
 
     internal Topics Topics => _topics;
+
+    internal Revocations Revocations => _revocations;
 
     /// <summary>
     /// Whether this node has announced any subscribers, so that other nodes need a link to it. Thread-safe.
@@ -155,7 +157,7 @@ public sealed class Broker
             }
             if (keyEvent.EventCode == KeyEventRecord.ForMonitors)
             {
-                Monitors.Show(keyEvent.Key);
+                Monitors.Show(keyEvent.Keyspace, keyEvent.Key);
                 continue;
             }
             PublishKeyEvent(keyEvent, KeyEventKinds.KeyspaceChannel);
@@ -435,7 +437,10 @@ public sealed class Broker
             Confirmations.BeginMessage(Outbox.ReplyBytes, topic);
             Range head = start..Outbox.ReplyBytes.Length;
             foreach (Subscriber subscriber in topic.Subscribers)
-                Push(subscriber, head, rest);
+            {
+                if (_revocations.MayReceive(subscriber, topic, channel))
+                    Push(subscriber, head, rest);
+            }
         }
     }
 

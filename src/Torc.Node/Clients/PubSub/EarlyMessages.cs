@@ -29,7 +29,8 @@ internal sealed class EarlyMessages
     {
         ByteWriter bytes = broker.Outbox.ReplyBytes;
         foreach ((Topic topic, byte[] channel, byte[] payload)
-            in _messages.Where(message => message.Topic.Subscribers.Contains(subscriber)))
+            in _messages.Where(message => message.Topic.Subscribers.Contains(subscriber)
+                && broker.Revocations.MayReceive(subscriber, message.Topic, message.Channel)))
         {
             int start = bytes.Length;
             Confirmations.BeginMessage(bytes, topic);

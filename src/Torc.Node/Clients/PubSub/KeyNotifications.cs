@@ -21,6 +21,16 @@ internal sealed class KeyNotifications(TorcNode node, Topics topics, Announcemen
     /// <summary>The kinds of events that are enabled on any node. Thread-safe.</summary>
     public KeyEventKinds Wanted => node.Options.KeyEvents | (KeyEventKinds)Volatile.Read(ref _remoteKinds);
 
+    /// <summary>Returns the database that a notification's channel names, or null for any other channel.</summary>
+    public static int? DatabaseOf(ReadOnlySpan<byte> channel)
+    {
+        if (!channel.StartsWith("__keyspace@"u8) && !channel.StartsWith("__keyevent@"u8))
+            return null;
+        ReadOnlySpan<byte> rest = channel[(channel.IndexOf((byte)'@') + 1)..];
+        int end = rest.IndexOf("__:"u8);
+        return end > 0 && int.TryParse(rest[..end], CultureInfo.InvariantCulture, out int database) ? database : null;
+    }
+
     /// <summary>Announces the setting if it has changed. The broker calls this before each batch of inputs.</summary>
     public void Refresh()
     {

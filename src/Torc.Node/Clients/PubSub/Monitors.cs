@@ -10,6 +10,7 @@ namespace Torc.Node.Clients.PubSub;
 internal sealed class Monitors(Broker broker)
 {
     private readonly List<Subscriber> _all = [];
+    private CommandSpec? _command; // MONITOR itself, for checking a monitor's permissions
     private bool _isActive;
 
     /// <summary>Whether any connection is monitoring. Thread-safe.</summary>
@@ -24,6 +25,7 @@ internal sealed class Monitors(Broker broker)
         if (subscriber.IsMonitor)
             return;
         subscriber.IsMonitor = true;
+        _command = request.Spec;
         _all.Add(subscriber);
         Volatile.Write(ref _isActive, true);
     }
@@ -34,11 +36,14 @@ internal sealed class Monitors(Broker broker)
         Volatile.Write(ref _isActive, _all.Count > 0);
     }
 
-    public void Show(ReadOnlySpan<byte> line)
+    public void Show(int database, ReadOnlySpan<byte> line)
     {
         int start = broker.Outbox.ReplyBytes.Length;
         broker.Outbox.ReplyBytes.SimpleString(line);
         foreach (Subscriber monitor in _all)
-            broker.Push(monitor, start..broker.Outbox.ReplyBytes.Length);
+        {
+            if (broker.Revocations.MayMonitor(monitor, _command!, database))
+                broker.Push(monitor, start..broker.Outbox.ReplyBytes.Length);
+        }
     }
 }

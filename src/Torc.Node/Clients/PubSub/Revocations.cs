@@ -1,17 +1,19 @@
 using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Sessions;
+using Torc.Node.Replication.Contracts;
 
 namespace Torc.Node.Clients.PubSub;
 
 /// <summary>
-/// Closes the connections of deleted users, and of subscribers that have lost the permission for a channel.
+/// Closes the connections of deleted users, and of subscribers that have lost the permission for a channel. It also
+/// keeps the notifications and MONITOR lines of a database from the users who may not use that database.
 /// </summary>
 /// <remarks>
 /// A session notices such a change with its next command, but these clients may never send one. The
 /// <see cref="Broker"/> therefore checks before each batch of inputs, so nothing that is published after the change
 /// reaches them.
 /// </remarks>
-internal sealed class Revocations(TorcNode node, Broker broker)
+internal sealed class Revocations(TorcNode node, Broker broker, Tracker tracker)
 {
     private EffectiveUsers? _users;
 
@@ -23,6 +25,8 @@ internal sealed class Revocations(TorcNode node, Broker broker)
             return;
         foreach (Subscriber subscriber in broker.Topics.All.SelectMany(static topic => topic.Subscribers).Distinct().ToArray())
             CloseIfUnauthorized(subscriber);
+        if (users.Table.HasDatabaseRules)
+            CloseRestrictedTrackers(users);
         // Stop if all logins are still valid. Users are provisional until the node has the cluster's configuration.
         if (before.Table.All.All(user => users.FindCurrent(user, before.IsProvisional) is not null))
             return;
@@ -49,5 +53,30 @@ internal sealed class Revocations(TorcNode node, Broker broker)
         foreach (Topic topic in subscriber.Topics.ToArray())
             broker.RemoveSubscription(subscriber, topic);
         node.Host.Kill(session.Id);
+    }
+
+    /// <summary>Whether a subscriber may receive a message on a channel that matches one of its topics.</summary>
+    public bool MayReceive(Subscriber subscriber, Topic topic, ReadOnlySpan<byte> channel) =>
+        !_users!.Table.HasDatabaseRules || KeyNotifications.DatabaseOf(channel) is not { } database
+        || subscriber.Session.Login.FindUserIn(_users)?.MaySubscribe(topic.Kind, topic.Name, database) == true;
+
+    /// <summary>Whether a monitor may see the commands that run in a database.</summary>
+    public bool MayMonitor(Subscriber monitor, CommandSpec command, int database) => !_users!.Table.HasDatabaseRules
+        || (monitor.Session.Login.FindUserIn(_users) is { } user
+            && (!user.HasDatabaseRules || user.MayUseDatabaseWith(command, database)));
+
+    /// <summary>
+    /// Closes the connections that track prefixes and have lost a database, because invalidations name the keys of all
+    /// databases.
+    /// </summary>
+    private void CloseRestrictedTrackers(EffectiveUsers users)
+    {
+        foreach (Subscriber client in tracker.BroadcastClients())
+        {
+            if (client.Session.Login.FindUserIn(users) is not { MayUseAllDatabases: false })
+                continue;
+            tracker.End(client);
+            node.Host.Kill(client.Session.Id);
+        }
     }
 }

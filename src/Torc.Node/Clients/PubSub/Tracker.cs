@@ -149,6 +149,10 @@ internal sealed class Tracker
         Volatile.Write(ref _wanted, 0);
     }
 
+    /// <summary>Returns the clients that track prefixes.</summary>
+    public Subscriber[] BroadcastClients() =>
+        [.. _clients.Values.Where(static client => client.Tracking is { IsBroadcast: true })];
+
     /// <summary>Handles a read, write or flush on this node.</summary>
     public void Handle(in KeyEventRecord keyEvent)
     {

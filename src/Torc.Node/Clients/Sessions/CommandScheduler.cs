@@ -246,7 +246,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         !input.IsEmpty && Pipeline.Count < PipelineMax && MayGather
         && (_peek ??= new CommandPeek()).TryRead(input, session.Node.Limits)
         && session.FindCommand(_peek.Arguments[0]) is { } next && ReferenceEquals(next, _gatheredBlocking)
-        && next.AcceptsArgumentCount(_peek.Arguments.Count) && session.Login.MayRun(next, _peek.Arguments);
+        && next.AcceptsArgumentCount(_peek.Arguments.Count)
+        && session.Login.MayRun(next, _peek.Arguments, session.Keyspace);
 
     /// <summary>Keeps a command that cannot join the pipeline until the pipeline has run.</summary>
     public bool TryDefer(Request request)

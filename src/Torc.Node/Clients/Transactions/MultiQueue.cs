@@ -21,6 +21,9 @@ internal sealed class MultiQueue(Session session)
     /// <summary>Whether TORC.REQUEST has been queued.</summary>
     public bool HasRequestId { get; private set; }
 
+    /// <summary>The database that the last valid SELECT in the queue names, or null.</summary>
+    public byte? SelectedDatabase { get; private set; }
+
     public void Fail() => IsFailed = true;
 
     /// <summary>
@@ -83,6 +86,9 @@ internal sealed class MultiQueue(Session session)
         copy.WriteLevel = request.WriteLevel;
         _commands.Add(copy);
         HasRequestId |= RequestCommand.Is(copy.Spec);
+        if (copy.Spec.Has(CommandTraits.SelectsDatabase)
+            && ArgumentText.TryKeyspace(copy.Arguments[1], out byte database, out _))
+            SelectedDatabase = database;
         ArgumentBytes += copy.Arguments.ArgumentBytes;
         reply.SimpleString("QUEUED"u8);
     }

@@ -71,9 +71,10 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
     /// that will be repeated, and to one on behalf of another node's client (a "guest" session). The latter is sent
     /// back, so that the client's own node logs the denial with the client's address.
     /// </summary>
-    public bool MustHideDenial(CommandSpec spec, CommandBuffer arguments)
+    public bool MustHideDenial(CommandSpec spec, Request call)
     {
-        bool isDenied = (WillBeRepeated || Session.IsGuest) && !Session.Login.MayRun(spec, arguments);
+        bool isDenied = (WillBeRepeated || Session.IsGuest)
+            && !Session.Login.MayRun(spec, call.Arguments, call.Keyspace);
         NeedsSession |= isDenied && Session.IsGuest;
         return isDenied;
     }

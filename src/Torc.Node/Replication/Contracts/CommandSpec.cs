@@ -194,6 +194,12 @@ public sealed record CommandSpec
     /// <summary>The ACL permissions that the command needs on its keys. The command table sets them.</summary>
     internal KeyNeeds? KeyNeeds { get; set; }
 
+    /// <summary>
+    /// The databases that ACLs check. If a command declares none, the command table derives them from its keys and
+    /// categories.
+    /// </summary>
+    internal DatabaseNeeds? Databases { get; set; }
+
     /// <summary>The channel arguments that ACLs check: either the first argument or all of them.</summary>
     public (TopicKind Kind, bool AreAll)? Channels { get; init; }
 

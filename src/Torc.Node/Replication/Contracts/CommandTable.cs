@@ -30,6 +30,7 @@ public sealed class CommandTable
                 command.Number = Count++;
                 command.EventNumber = KeyEvents.NumberOf(command); // its default keyspace notification
                 command.KeyNeeds = KeyNeeds.Of(command); // the ACL permissions that it needs on its keys
+                command.Databases ??= DatabaseNeeds.DefaultOf(command);
             }
         }
         Public =

@@ -37,7 +37,7 @@ public sealed record HotKey(int Database, byte[] Name, bool IsTruncated, KeyLoad
     public KeyLoad Total => Reads + Writes;
 
     /// <summary>Returns whether the connection's user may read the key. Thread-safe.</summary>
-    public bool IsShownTo(Login login) => login.MaySeeKey(Name, IsTruncated);
+    public bool IsShownTo(Login login) => login.MaySeeKey(Database, Name, IsTruncated);
 
     /// <summary>Returns the keys with the highest load, in descending order.</summary>
     public static IReadOnlyList<HotKey> Top(IEnumerable<HotKey> keys, int count, HotKeyOrder order) =>

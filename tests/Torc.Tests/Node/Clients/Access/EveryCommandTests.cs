@@ -23,6 +23,7 @@ public sealed class EveryCommandTests
         "user all on nopass ~* &* +@all",
         "user none on nopass ~* &* -@all",
         "user no-keys on nopass ~other:* &* +@all",
+        "user no-databases on nopass ~* &* resetdbs +@all",
         "user no-channels on nopass ~* &other:* +@all",
         .. Commands.Select(static spec => $"user only-{spec.Name} on nopass ~{Secret}* &{Secret} +{spec.Name}"),
         .. Commands.Select(static spec => $"user but-{spec.Name} on nopass ~* &* +@all -{spec.Name}"),
@@ -52,6 +53,20 @@ public sealed class EveryCommandTests
 
         withKeys.Length.ShouldBeGreaterThan(180);
         DeniedTo("no-keys", "-NOPERM No permissions to access a key").ShouldBe([.. withKeys, "torc.request"], ignoreOrder: true);
+    }
+
+    [Fact]
+    public void Every_command_with_a_key_or_an_index_checks_database_permissions()
+    {
+        IEnumerable<string> onData = Commands
+            .Where(static spec => (HasKey(spec) && spec.Name != "cluster|keyslot") || spec.Syntax.Split(' ').Any(
+                word => word == "prefix" || (word is "index" or "filter" && spec.Group is "search" or "timeseries")))
+            .Select(static spec => spec.Name)
+            .Concat(["keys", "scan", "randomkey", "dbsize", "flushdb", "flushall", "clusterscan", "ft._list", "sync"])
+            .Concat(["cluster|getkeysinslot", "slowlog|get", "commandlog|get", "torc.sql", "torc.request"]);
+
+        onData.Except(DeniedTo("no-databases", "-NOPERM No permissions to access database"))
+            .ShouldBe(["client|tracking"], "only BCAST, which the call lacks, uses the prefix");
     }
 
     [Fact]

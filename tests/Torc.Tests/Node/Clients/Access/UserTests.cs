@@ -54,12 +54,11 @@ public sealed class UserTests
     }
 
     [Fact]
-    public void Rules_of_newer_servers_are_kept_unless_Torc_cannot_enforce_them()
+    public void Rules_of_newer_servers_are_kept()
     {
         Change(0, "ACL SETUSER ada alldbs +vadd +@bloom -@cuckoo +cf.add").ShouldBe("+OK");
 
         _cluster[1].Call("ACL", "LIST").ShouldContain("-@all +vadd +@bloom -@cuckoo +cf.add");
-        _cluster[1].CallPipelined("ACL SETUSER ada db=1").ShouldContain("cannot restrict a user to some databases");
         _cluster[1].CallPipelined("ACL SETUSER ada -vad").ShouldContain("Unknown command");
     }
 

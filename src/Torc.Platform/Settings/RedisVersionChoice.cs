@@ -1,0 +1,3 @@
+namespace Torc.Platform.Settings;
+
+public enum RedisVersionChoice { Auto, Redis8, Redis7 }
