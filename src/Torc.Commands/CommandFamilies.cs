@@ -26,6 +26,10 @@ using Torc.Commands.Scripts;
 using Torc.Commands.Search;
 using Torc.Commands.Search.Indexes;
 using Torc.Commands.Sets;
+using Torc.Commands.Sketches.CountMin;
+using Torc.Commands.Sketches.CuckooFilters;
+using Torc.Commands.Sketches.TDigests;
+using Torc.Commands.Sketches.TopK;
 using Torc.Commands.SortedSets;
 using Torc.Commands.Sorting;
 using Torc.Commands.Sql;
@@ -127,6 +131,10 @@ public static class CommandFamilies
         .. JsonManyCommands.Specs,
         .. SuggestionCommands.Specs,
         .. BloomCommands.Specs,
+        .. CuckooCommands.Specs,
+        .. CountMinCommands.Specs,
+        .. TopKCommands.Specs,
+        .. TDigestCommands.Specs,
         .. SortCommand.Specs,
         .. ExistenceCommands.Specs,
         .. ExpiryCommands.Specs,

@@ -100,7 +100,8 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
 
     /// <summary>
     /// A trim with ACKED stops at a boundary between Redis's blocks of entries. SORT BY ALPHA leaves elements with
-    /// equal weights in the order of a hash table, and a search with ANY takes the first matches that it finds.
+    /// equal weights in the order of a hash table, and a search with ANY takes the first matches that it finds. Top-k
+    /// counters decay at random, Redis compresses a t-digest when it is read, and it compacts large cuckoo filters.
     /// </summary>
     private static bool DependsOnLayout(PreparedWrite write) => write.Name switch
     {
@@ -108,6 +109,7 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
             && (write.HasArgument("MAXLEN", StreamOptionsMax) || write.HasArgument("MINID", StreamOptionsMax)),
         "sort" => write.HasArgument("BY") && write.HasArgument("ALPHA"),
         "georadius" or "georadiusbymember" or "geosearchstore" => write.HasArgument("ANY"),
+        "topk.add" or "topk.incrby" or "tdigest.add" or "tdigest.merge" or "cf.del" => true,
         _ => false,
     };
 

@@ -62,7 +62,8 @@ internal sealed record PreparedWrite(string Name, ReplayedCommand Command, Comma
     internal KeyName[] WrittenKeys => Name switch
     {
         "sinterstore" or "sunionstore" or "sdiffstore" or "zinterstore" or "zunionstore" or "zdiffstore"
-            or "zrangestore" or "geosearchstore" or "pfmerge" or "bitop" => [.. Keys.Take(1)],
+            or "zrangestore" or "geosearchstore" or "pfmerge" or "bitop" or "cms.merge" or "tdigest.merge" =>
+            [.. Keys.Take(1)],
         "sort" or "georadius" or "georadiusbymember" or "copy" => [.. Keys.TakeLast(1)],
         _ => Keys,
     };

@@ -1,6 +1,6 @@
+using Torc.Commands.Sketches;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
-using Torc.Protocols.Resp;
 
 namespace Torc.Commands.BloomFilters;
 
@@ -10,28 +10,18 @@ namespace Torc.Commands.BloomFilters;
 /// </summary>
 internal static class BloomAccess
 {
-    public static bool HasFilter(this scoped in ReadContext context) =>
-        IsFilter(context.IsLive, context.Row.Kind, context.Reply);
+    private const string MissingError = "ERR not found";
 
-    /// <summary>If a large filter cannot be edited in place, it must also be small enough to rewrite whole.</summary>
-    public static bool HasFilter(this scoped in WriteContext context) =>
-        IsFilter(context.IsLive, context.Row.Kind, context.Reply)
-        && (context.AllowsEdits || FullValueLimit.Fits(context.Row, context.Reply));
+    public static bool HasFilter(this scoped in ReadContext context) => context.Holds(RowKind.Bloom, MissingError);
+
+    public static bool HasFilter(this scoped in WriteContext context) => context.Holds(RowKind.Bloom, MissingError);
 
     public static void StoreChanges(ref WriteContext context, scoped in BloomRow row)
     {
-        if (row.ChangedBytes == 0)
+        if (row.Blocks.ChangedBytes == 0)
             return;
         using var patch = new ByteWriter();
         row.WritePatch(patch);
         context.Patch(RowKind.Bloom, context.Row.ExpiryMs, patch.Written);
-    }
-
-    private static bool IsFilter(bool isLive, RowKind kind, ByteWriter reply)
-    {
-        bool isFilter = isLive && kind == RowKind.Bloom;
-        if (!isFilter)
-            reply.Error(isLive ? CommandErrors.WrongType : "ERR not found"u8);
-        return isFilter;
     }
 }

@@ -1,3 +1,4 @@
+using Torc.Commands.Sketches;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -12,10 +13,8 @@ internal static class BloomChunks
 {
     public const string Scan = "bf.scandump", Load = "bf.loadchunk";
 
-    /// <summary>The most bytes that one step reads or writes. They fit in one write even with 1 MB segments.</summary>
-    public const int ChunkBytesMax = 128 << 10;
-
-    private const long HeaderIterator = 1;
+    private const int ChunkBytesMax = LongChunkPlan.ChunkBytesMax;
+    private const long HeaderIterator = LongChunkPlan.HeaderIterator;
 
     private static ReadOnlySpan<byte> IteratorError => "ERR Second argument must be numeric"u8;
 
@@ -41,7 +40,7 @@ internal static class BloomChunks
         {
             int length = (int)Math.Min(layer.Bytes - offset, ChunkBytesMax);
             context.Reply.Integer(iterator + length);
-            row.CopyTo(layer, (int)offset, context.Reply.ReserveBulk(length));
+            row.Blocks.CopyTo(layer.Offset + (int)offset, context.Reply.ReserveBulk(length));
             return;
         }
         using var header = new ByteWriter();
@@ -94,7 +93,7 @@ internal static class BloomChunks
         var row = new BloomRow(context.Row);
         if (Locate(row.Layout, iterator, chunk.Length, context.Reply) is (BloomLayer layer, int offset))
         {
-            row.Overwrite(layer, offset, chunk);
+            row.Blocks.Overwrite(layer.Offset + offset, chunk);
             BloomAccess.StoreChanges(ref context, row);
             context.Reply.Ok();
         }

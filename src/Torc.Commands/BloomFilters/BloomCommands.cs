@@ -46,7 +46,7 @@ internal static class BloomCommands
             "Restores one chunk that BF.SCANDUMP returned in Torc or Redis.", isFast: false) with
         {
             KindFor = BloomChunks.KindOfLoad,
-            MakePlan = static () => new LongChunkPlan(),
+            MakePlan = static () => new BloomChunkPlan(),
         },
     ];
 

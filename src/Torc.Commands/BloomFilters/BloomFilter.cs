@@ -15,7 +15,7 @@ internal static class BloomFilter
     public static bool Contains(scoped in BloomRow row, scoped ReadOnlySpan<byte> item) =>
         Contains(row, Hash(row.Layout, item));
 
-    public static BloomAddResult Add(scoped ref BloomRow row, scoped ReadOnlySpan<byte> item)
+    public static BloomAddResult Add(scoped in BloomRow row, scoped ReadOnlySpan<byte> item)
     {
         BloomLayout layout = row.Layout;
         ItemHash hash = Hash(layout, item);
@@ -28,7 +28,7 @@ internal static class BloomFilter
         {
             Bit bit = hash.BitIn(layer, index);
             if (!IsSet(row, bit))
-                row.BlockToChange(bit.Block)[bit.Offset] |= bit.Mask;
+                row.Blocks.BlockToChange(bit.Block)[bit.Offset] |= bit.Mask;
         }
         layout.Layers[^1] = layer with { Items = layer.Items + 1 };
         return BloomAddResult.Added;
@@ -49,7 +49,7 @@ internal static class BloomFilter
     }
 
     private static bool IsSet(scoped in BloomRow row, Bit bit) =>
-        row.Block(bit.Block) is { IsEmpty: false } block && (block[bit.Offset] & bit.Mask) != 0;
+        row.Blocks.Block(bit.Block) is { IsEmpty: false } block && (block[bit.Offset] & bit.Mask) != 0;
 
     private static ItemHash Hash(BloomLayout layout, ReadOnlySpan<byte> item)
     {

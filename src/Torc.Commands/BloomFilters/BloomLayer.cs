@@ -1,3 +1,5 @@
+using Torc.Commands.Sketches;
+
 namespace Torc.Commands.BloomFilters;
 
 /// <summary>
@@ -11,7 +13,7 @@ namespace Torc.Commands.BloomFilters;
 internal readonly record struct BloomLayer(
     long Bytes, long Bits, long Items, double ErrorRate, double BitsPerItem, uint Hashes, long Capacity, byte Log2Bits)
 {
-    public const int BlockBytes = 64;
+    public const int BlockBytes = BlockRow.BlockBytes;
 
     /// <summary>Rounded as in RedisBloom, so that both give a layer the same size.</summary>
     private const double Ln2 = 0.693147180559945, Ln2Squared = 0.480453013918201;
@@ -24,6 +26,9 @@ internal readonly record struct BloomLayer(
 
     /// <summary>The number of blocks in all earlier layers. It is not stored.</summary>
     public int FirstBlock { get; init; }
+
+    /// <summary>The offset of the layer in the blocks.</summary>
+    public int Offset => FirstBlock * BlockBytes;
 
     public int EndBlock => FirstBlock + (int)((Bytes + BlockBytes - 1) / BlockBytes);
 

@@ -1,3 +1,4 @@
+using Torc.Commands.Sketches;
 using Torc.Core.Rows;
 
 namespace Torc.Commands.BloomFilters;
@@ -20,12 +21,11 @@ internal enum BloomOptions : uint
 /// <code>
 ///  settings: layer count u32, options u32, expansion u32 | a <see cref="BloomLayer"/> for each layer | their blocks
 /// </code>
-/// A block holds 64 bytes of a layer, so an add replaces only a few short elements. A block of zeros is stored as an
-/// empty element, so that a new layer takes 1/64 of its size and fits in one write.
+/// Each layer begins with a new block (<see cref="BlockRow"/>).
 /// </summary>
 internal sealed class BloomLayout(BloomOptions options, uint expansion)
 {
-    public const int BytesMax = 512 << 20, ExpansionMax = 32_768, DefaultExpansion = 2;
+    public const int BytesMax = BlockRow.BytesMax, ExpansionMax = 32_768, DefaultExpansion = 2;
 
     /// <summary>Redis refuses to load a filter with more layers.</summary>
     public const int LayersMax = 999;
@@ -139,7 +139,7 @@ internal sealed class BloomLayout(BloomOptions options, uint expansion)
     public void PackEmptyFilter(ByteWriter to)
     {
         Pack(to);
-        PackEmptyBlocks(to, Blocks);
+        BlockRow.PackEmptyElements(to, Blocks);
     }
 
     public void PackSettings(ByteWriter to)
@@ -155,15 +155,6 @@ internal sealed class BloomLayout(BloomOptions options, uint expansion)
             Varint.Write(to, LayerBytes);
             Layers[at].Write(to);
         }
-    }
-
-    public static void PackBlock(ByteWriter to, ReadOnlySpan<byte> block) =>
-        ElementWriter.WriteBytes(to, block.ContainsAnyExcept((byte)0) ? block : []);
-
-    public static void PackEmptyBlocks(ByteWriter to, int count)
-    {
-        to.GetSpan(count)[..count].Clear();
-        to.Advance(count);
     }
 
     private void WriteSettings(ByteWriter to)

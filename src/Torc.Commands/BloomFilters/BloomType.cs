@@ -1,4 +1,5 @@
 using Torc.Commands.Dumps;
+using Torc.Commands.Sketches;
 using Torc.Commands.Types;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
@@ -16,10 +17,6 @@ namespace Torc.Commands.BloomFilters;
 internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
 {
     private const int VersionWithBits = 1, VersionWithOptions = 2, VersionWithExpansion = 4;
-    private const int BlockBytes = BloomLayer.BlockBytes, LzfLiteralBytesMax = 32;
-
-    /// <summary>A block of zeros in LZF: one literal zero, and a reference that repeats it.</summary>
-    private static ReadOnlySpan<byte> LzfEmptyBlock => [0, 0, 0xE0, BlockBytes - 10, 0];
 
     public override bool IsOpaque => true;
 
@@ -36,7 +33,7 @@ internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
         var elements = new ElementReader(Kind, value.Span, 0);
         bool isValid = BloomLayout.Read(ref elements) is { } layout && elements.Remaining == layout.Blocks;
         while (isValid && elements.MoveNext())
-            isValid = value.Span[elements.Start] is 0 or BlockBytes;
+            isValid = value.Span[elements.Start] is 0 or BlockRow.BlockBytes;
         return isValid;
     }
 
@@ -56,8 +53,7 @@ internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
             to.WriteNumberItems(layer.Hashes);
             to.WriteDoubleItems(layer.BitsPerItem);
             to.WriteNumberItems(layer.Bits, layer.Log2Bits);
-            to.WriteByte(ModuleItems.TextOpcode);
-            WriteBits(to, row, layer);
+            to.WriteBlocksItem(row.Blocks, layer.Offset, (int)layer.Bytes);
             to.WriteNumberItems(layer.Items);
         }
     }
@@ -74,7 +70,7 @@ internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
         {
             if (!layout.TryAppend(ReadLayer(ref dump, version, out byte[] bits)))
                 return false;
-            PackBlocks(blocks, bits);
+            BlockRow.PackBlocks(blocks, bits);
         }
         layout.Pack(value);
         value.Write(blocks.Written);
@@ -92,54 +88,5 @@ internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
         bytes = dump.ReadTextItem();
         long items = dump.ReadBoundedItem();
         return new BloomLayer(bytes.Length, bits, items, errorRate, bitsPerItem, hashes, capacity, log2Bits);
-    }
-
-    private static void PackBlocks(ByteWriter to, ReadOnlySpan<byte> bits)
-    {
-        for (; bits.Length > BlockBytes; bits = bits[BlockBytes..])
-            BloomLayout.PackBlock(to, bits[..BlockBytes]);
-        var last = new byte[BlockBytes];
-        bits.CopyTo(last);
-        BloomLayout.PackBlock(to, last);
-    }
-
-    /// <summary>Compresses a mostly empty layer, because its dump would be up to 64 times its stored size.</summary>
-    private static void WriteBits(ByteWriter to, scoped in BloomRow row, BloomLayer layer)
-    {
-        int length = (int)layer.Bytes, usedBytes = 0;
-        for (int block = layer.FirstBlock; block < layer.EndBlock; block++)
-            usedBytes += row.Block(block).Length;
-        if (usedBytes + BlockBytes > length / 2)
-        {
-            DumpWriter.Number(to, (ulong)length);
-            row.CopyTo(layer, 0, to.GetSpan(length)[..length]);
-            to.Advance(length);
-            return;
-        }
-        using var compressed = new ByteWriter();
-        Compress(compressed, row, layer);
-        to.WriteByte(DumpReader.CompressedMarker);
-        DumpWriter.Number(to, (ulong)compressed.Length);
-        DumpWriter.Number(to, (ulong)length);
-        to.Write(compressed.Written);
-    }
-
-    private static void Compress(ByteWriter to, scoped in BloomRow row, BloomLayer layer)
-    {
-        for (int offset = 0; offset < layer.Bytes;)
-        {
-            int left = (int)layer.Bytes - offset;
-            if (left >= BlockBytes && row.Block(layer.FirstBlock + (offset / BlockBytes)).IsEmpty)
-            {
-                to.Write(LzfEmptyBlock);
-                offset += BlockBytes;
-                continue;
-            }
-            int count = Math.Min(left, LzfLiteralBytesMax);
-            to.WriteByte((byte)(count - 1));
-            row.CopyTo(layer, offset, to.GetSpan(count)[..count]);
-            to.Advance(count);
-            offset += count;
-        }
     }
 }

@@ -1,3 +1,4 @@
+using Torc.Commands.Sketches;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Contracts;
@@ -58,7 +59,7 @@ internal static class BloomWrites
         else if (context.HasFilter())
         {
             var row = new BloomRow(context.Row);
-            if (TryAddItems(context, ref row, arguments.ItemsAt, isArray))
+            if (TryAddItems(context, row, arguments.ItemsAt, isArray))
                 BloomAccess.StoreChanges(ref context, row);
             row.Dispose();
         }
@@ -74,7 +75,7 @@ internal static class BloomWrites
         using ByteWriter empty = new(), patch = new();
         layout.PackEmptyFilter(empty);
         var row = new BloomRow(empty.Written);
-        if (TryAddItems(context, ref row, arguments.ItemsAt, isArray))
+        if (TryAddItems(context, row, arguments.ItemsAt, isArray))
         {
             row.WritePatch(patch);
             ValuePatch.Apply(RowKind.Bloom, empty.Written, patch.Written, context.UpdateValue(RowKind.Bloom));
@@ -86,24 +87,20 @@ internal static class BloomWrites
     /// Adds the items and writes the reply, which ends at the first item that does not fit. Returns false if the
     /// command as a whole is refused.
     /// </summary>
-    private static bool TryAddItems(scoped in WriteContext context, scoped ref BloomRow row, int first, bool isArray)
+    private static bool TryAddItems(scoped in WriteContext context, scoped in BloomRow row, int first, bool isArray)
     {
         using var results = new ByteWriter();
         int at = first;
         BloomAddResult? failure = null;
         for (; failure is null && at < context.Arguments.Count; at++)
         {
-            BloomAddResult addition = BloomFilter.Add(ref row, context.Arguments[at]);
+            BloomAddResult addition = BloomFilter.Add(row, context.Arguments[at]);
             if (addition is BloomAddResult.Added or BloomAddResult.Present)
                 results.Boolean(addition == BloomAddResult.Added, context.Request.Protocol);
             else
                 failure = addition;
-            if (row.ChangedBytes > context.ValueBytesMax)
-            {
-                context.Reply.LimitError($"{ErrorKinds.ValueTooLarge}: these items change more than "
-                    + $"{context.ValueBytesMax} bytes of the filter; add fewer items in one command");
+            if (!context.HasRoomFor(row.Blocks.ChangedBytes))
                 return false;
-            }
         }
         if (isArray)
             context.Reply.ArrayHeader(at - first);

@@ -1,4 +1,6 @@
 using Torc.Commands.Json.Fragments;
+using Torc.Commands.Sketches;
+using Torc.Commands.Types;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
@@ -127,6 +129,7 @@ internal sealed class AuditJob : ShardJob
                 RowKind.Stream => new StreamAudit(row),
                 RowKind.JsonFragments => new FragmentAudit(row.Count),
                 RowKind.Series => new SeriesAudit(row.Count),
+                _ when DataTypes.Find(row.Kind) is SketchType sketch => new SketchAudit(sketch),
                 _ => new OrderAudit(row.Kind, row.Header, Roots),
             };
             var audit = new TreeAudit(row, content, Shard.RecordBytesMax);

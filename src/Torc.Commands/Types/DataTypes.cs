@@ -4,6 +4,10 @@ using Torc.Commands.Hashes;
 using Torc.Commands.Json;
 using Torc.Commands.Lists;
 using Torc.Commands.Sets;
+using Torc.Commands.Sketches.CountMin;
+using Torc.Commands.Sketches.CuckooFilters;
+using Torc.Commands.Sketches.TDigests;
+using Torc.Commands.Sketches.TopK;
 using Torc.Commands.SortedSets;
 using Torc.Commands.Streams;
 using Torc.Commands.Strings;
@@ -23,6 +27,7 @@ internal static class DataTypes
     [
         new StringType(), new HashType(), new SetType(), new SortedSetType(), new ListType(), new StreamType(),
         new JsonDocumentType(), new FragmentedJsonType(), new SuggestionsType(), new SeriesType(), new BloomType(),
+        new CuckooType(), new CountMinType(), new TopKType(), new TDigestType(),
     ];
 
     private static readonly DataType?[] ByKind =

@@ -39,7 +39,7 @@ internal static partial class CommandRules
         + "zremrangebylex zremrangebyrank zremrangebyscore xdel xdelex xackdel xtrim xgroup|destroy xgroup|delconsumer "
         + "json.del json.forget json.clear json.arrtrim ts.del ts.deleterule ft.drop ft.dropindex ft.del ft.aliasdel "
         + "ft.sugdel torc.mcdel eval evalsha fcall function|delete function|flush function|restore function|kill "
-        + "script|flush script|kill shutdown client|kill client|pause config|set config|resetstat "
+        + "cf.del tdigest.reset script|flush script|kill shutdown client|kill client|pause config|set config|resetstat "
         + "slowlog|reset commandlog|reset acl|setuser acl|deluser acl|load cluster|forget cluster|reset "
         + "torc.backup|remove torc.backup|keep torc.cluster|join torc.cluster|leave torc.cluster|remove "
         + "torc.cluster|replace torc.cluster|weight torc.cluster|copies torc.cluster|keyspace torc.cluster|cancel "

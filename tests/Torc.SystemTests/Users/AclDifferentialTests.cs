@@ -61,7 +61,7 @@ public sealed class AclDifferentialTests
         torcClient.Text(["ACL", "SETUSER", "ada", .. CommandsOf(redisClient).Select(static command => "-" + command.Name)]).ShouldBe("OK");
         torcClient.Call("ACL", "CAT").Items.Select(static item => item.Text).ShouldBe(
             [.. redisClient.Call("ACL", "CAT").Items.Select(static item => item.Text),
-            "json", "search", "timeseries", "bloom"]);
+            "json", "search", "timeseries", "bloom", "cuckoo", "cms", "topk", "tdigest"]);
     }
 
     /// <summary>Returns the reply as text. After AUTH, resets the connection to the <c>default</c> user.</summary>

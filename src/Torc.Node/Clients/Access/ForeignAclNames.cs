@@ -8,18 +8,12 @@ internal static class ForeignAclNames
 {
     private static readonly HashSet<string> All =
     [
-        .. Prefixed("@", "array cms cuckoo tdigest topk"),
+        .. Prefixed("@", "array"),
         .. Prefixed("", "failover migrate psync replconf replicaof restore-asking slaveof sync trimslots"),
         .. Prefixed("", "increx xcfgset xidmprecord xnack"),
         .. Prefixed("ar", "count del delrange get getrange grep info insert lastitems len mget mset next op ring"),
         .. Prefixed("ar", "scan seek set"),
         .. Prefixed("v", "add card dim emb getattr info ismember links randmember range rem setattr sim"),
-        .. Prefixed("cf.", "add addnx compact count debug del exists info insert insertnx loadchunk mexists reserve"),
-        .. Prefixed("cf.", "scandump"),
-        .. Prefixed("cms.", "incrby info initbydim initbyprob merge query"),
-        .. Prefixed("tdigest.", "add byrank byrevrank cdf create info max merge min quantile rank reset revrank"),
-        .. Prefixed("tdigest.", "trimmed_mean"),
-        .. Prefixed("topk.", "add count incrby info list query reserve"),
         .. Prefixed("client|", "import-source"),
         .. Prefixed("memory|", "malloc-stats"),
         .. Prefixed("module|", "load loadex unload"),

@@ -112,6 +112,22 @@ internal static class KeyEvents
         (KeyEventKinds.TypeChanged, "type_changed"),
         (KeyEventKinds.Generic, "move_from"),
         (KeyEventKinds.Generic, "move_to"),
+        (KeyEventKinds.Module, "cf.reserve"),
+        (KeyEventKinds.Module, "cf.add"),
+        (KeyEventKinds.Module, "cf.del"),
+        (KeyEventKinds.Module, "cf.compact"),
+        (KeyEventKinds.Module, "cf.loadchunk"),
+        (KeyEventKinds.Module, "cms.initbydim"),
+        (KeyEventKinds.Module, "cms.initbyprob"),
+        (KeyEventKinds.Module, "cms.incrby"),
+        (KeyEventKinds.Module, "cms.merge"),
+        (KeyEventKinds.Module, "topk.reserve"),
+        (KeyEventKinds.Module, "topk.add"),
+        (KeyEventKinds.Module, "topk.incrby"),
+        (KeyEventKinds.Module, "tdigest.create"),
+        (KeyEventKinds.Module, "tdigest.reset"),
+        (KeyEventKinds.Module, "tdigest.add"),
+        (KeyEventKinds.Module, "tdigest.merge"),
     ];
 
     private static readonly byte[][] Names = [.. Table.Select(static entry => Encoding.ASCII.GetBytes(entry.Name))];

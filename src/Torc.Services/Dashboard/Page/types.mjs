@@ -24,12 +24,16 @@ function collectionType(title, collection, ...length) {
   return { title, length, newFields, add, view: (key, onChanged) => elementsView(collection, key, onChanged) };
 }
 
-async function bloomView({ database, name }) {
-  const values = await read(database, "BF.INFO", name);
-  return [
-    h("dl.facts", [...values].map(([title, value]) => fact(title, value ?? "none"))),
-    h("p.small", "A Bloom filter cannot list its items. Use BF.EXISTS and BF.ADD in the console."),
-  ];
+/** A probabilistic type, whose commands begin with a prefix. */
+function sketchType(title, prefix) {
+  const view = async ({ database, name }) => {
+    const values = await read(database, `${prefix}.INFO`, name);
+    return [
+      h("dl.facts", [...values].map(([label, value]) => fact(label, value ?? "none"))),
+      h("p.small", `This type stores only a summary of its items. Use the ${prefix} commands in the console.`),
+    ];
+  };
+  return { title, view };
 }
 
 /** @type {Map<string, Type>} */
@@ -53,7 +57,11 @@ export const TYPES = new Map([
     add: (name, json) => ["JSON.SET", name, "$", json],
   }],
   ["TSDB-TYPE", collectionType("Time series", collections.timeSeries, "Samples", "TS.INFO", "totalSamples")],
-  ["MBbloom--", { title: "Bloom filter", view: bloomView }],
+  ["MBbloom--", sketchType("Bloom filter", "BF")],
+  ["MBbloomCF", sketchType("Cuckoo filter", "CF")],
+  ["CMSk-TYPE", sketchType("Count-min sketch", "CMS")],
+  ["TopK-TYPE", sketchType("Top-k list", "TOPK")],
+  ["TDIS-TYPE", sketchType("T-digest", "TDIGEST")],
 ]);
 
 /** @returns {Type} */

@@ -2,6 +2,7 @@ using System.Text;
 using Torc.Base;
 using Torc.Commands.BloomFilters;
 using Torc.Commands.Restore;
+using Torc.Commands.Sketches;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
 using Torc.Protocols.Resp;
@@ -109,7 +110,7 @@ public sealed class BloomFilterTests
         node.Dump("f").ShouldBe(empty);
         LoadChunk(node, "f", 8 + bits.Length, bits).ShouldBe("OK");
 
-        Scan(node, 8).Items[1].Bytes.Span.SequenceEqual(bits.AsSpan(0, BloomChunks.ChunkBytesMax)).ShouldBeTrue();
+        Scan(node, 8).Items[1].Bytes.Span.SequenceEqual(bits.AsSpan(0, LongChunkPlan.ChunkBytesMax)).ShouldBeTrue();
         node.Dump("f").AsSpan().IndexOf(bits).ShouldBePositive();
     }
 
@@ -122,7 +123,7 @@ public sealed class BloomFilterTests
         {
             using ByteWriter patch = new(), changed = new();
             var row = new BloomRow(value);
-            bool isAdded = BloomFilter.Add(ref row, "new"u8) is BloomAddResult.Added or BloomAddResult.Present;
+            bool isAdded = BloomFilter.Add(row, "new"u8) is BloomAddResult.Added or BloomAddResult.Present;
             row.WritePatch(patch);
             row.Dispose();
             ValuePatch.Apply(RowKind.Bloom, value, patch.Written, changed);

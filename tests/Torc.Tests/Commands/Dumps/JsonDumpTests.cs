@@ -50,8 +50,8 @@ public sealed class JsonDumpTests
     {
         ValueDump.UnsupportedType(ModuleDumps.Of(Type, 3, "1")).ShouldBeNull();
         ValueDump.UnsupportedType(ModuleDumps.Of(Type, 99)).ShouldBe("module type ReJSON-RL (encoding version 99)");
-        ValueDump.UnsupportedType(ModuleDumps.Of("MBbloomCF", 4))
-            .ShouldBe("module type MBbloomCF (encoding version 4)");
+        ValueDump.UnsupportedType(ModuleDumps.Of("graphdata", 4))
+            .ShouldBe("module type graphdata (encoding version 4)");
         ValueDump.UnsupportedType([99]).ShouldBe("RDB type 99");
     }
 

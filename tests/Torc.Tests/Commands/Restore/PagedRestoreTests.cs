@@ -8,6 +8,7 @@ using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
 using Torc.Core.Rows.Streams;
+using Torc.Core.Rows.Trees;
 using Torc.Node;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
@@ -64,6 +65,31 @@ public sealed class PagedRestoreTests
 
         source.RootOf(0).ShouldBe(saved.Root());
         ShouldBeCopyOf(target, source);
+    }
+
+    [Theory]
+    [InlineData("CF.RESERVE key 4000", "CF.ADD key item#")]
+    [InlineData("CMS.INITBYDIM key 500 3", "CMS.INCRBY key item# #")]
+    [InlineData("TOPK.RESERVE key 50 100 3 0.9", "TOPK.INCRBY key item# #")]
+    [InlineData("TDIGEST.CREATE key", "TDIGEST.ADD key #")]
+    public void A_paged_sketch_is_restored_if_its_shape_and_the_cluster_level_fit(string create, string add)
+    {
+        LoopCluster source = Cluster(1), target = Cluster(3), old = Cluster(1, levelMax: 9);
+        source.Do(create);
+        for (int at = 0; at < Elements; at++)
+            source.Do(add.Replace("#", $"{at}", StringComparison.Ordinal));
+        source.Elapse(5_000);
+
+        foreach (SavedValue value in ValuesOf(source, flatBytesMax: 0))
+        {
+            value.PagedContent.ShouldNotBeNull();
+            var wrong = TestValue.Of(value.Head.Kind, TestTree.Of(TreeLayout.MainOf(value.Head.Kind), [1, 7, 0]));
+            Send(target, wrong).ShouldStartWith("ERR");
+            Upload(target, value);
+            Should.Throw<Exception>(() => Upload(old, value)).Message.ShouldContain("requires cluster level 10");
+        }
+
+        target.Ask(1, "DUMP", "key").ShouldBe(source.Ask(0, "DUMP", "key"));
     }
 
     [Fact]

@@ -56,9 +56,9 @@ public sealed class UserTests
     [Fact]
     public void Rules_of_newer_servers_are_kept()
     {
-        Change(0, "ACL SETUSER ada alldbs +vadd +@bloom -@cuckoo +cf.add").ShouldBe("+OK");
+        Change(0, "ACL SETUSER ada alldbs +vadd +@bloom -@cuckoo +trimslots").ShouldBe("+OK");
 
-        _cluster[1].Call("ACL", "LIST").ShouldContain("-@all +vadd +@bloom -@cuckoo +cf.add");
+        _cluster[1].Call("ACL", "LIST").ShouldContain("-@all +vadd +@bloom -@cuckoo +trimslots");
         _cluster[1].CallPipelined("ACL SETUSER ada -vad").ShouldContain("Unknown command");
     }
 

@@ -121,10 +121,11 @@ public sealed class CaptureReplayTests
         };
         _client = new FeedClient(
             new IndexedCluster(nodes, partitions: 4, shards: size == "large" ? 2 : 1, storage, options));
-        _client.Run("RPUSH k a b", "BF.ADD bf a");
+        _client.Run("RPUSH k a b", "BF.ADD bf a", "CF.ADD cf a");
         _payloads["<dump>"] = _client.Run("DUMP k");
         _payloads["<filter>"] = FeedClient.Text(_client.Call("BF.SCANDUMP", "bf", "0").Items[1]);
-        _client.Run("DEL k bf");
+        _payloads["<cuckoo>"] = FeedClient.Text(_client.Call("CF.SCANDUMP", "cf", "0").Items[1]);
+        _client.Run("DEL k bf cf");
         _client.Cluster.AddFeed("f", "", FeedValues.Both);
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Torc.Commands.Types;
 using Torc.Protocols.Resp;
 using Elements = System.Collections.Generic.List<(string Name, string Value)>;
 
@@ -10,15 +11,13 @@ namespace Torc.Tests.Node.Feeds.Capture;
 /// </summary>
 internal sealed class ReplayedKeys
 {
-    private const string BloomType = "MBbloom--";
-
     private readonly Dictionary<string, Key> _keys = [];
 
     public void Apply(ReadEntry entry)
     {
         string name = entry["key"]!;
         Key key = _keys.GetValueOrDefault(name) ?? (_keys[name] = new Key());
-        (entry["truncated"] is not null).ShouldBe(entry["type"] == BloomType || key.Type == BloomType, $"{entry}");
+        (entry["truncated"] is not null).ShouldBe(IsOpaque(entry["type"]) || IsOpaque(key.Type), $"{entry}");
         bool replacesValue = entry["reset"] is not null || entry["new"] is not null || entry["type"] == "none";
         Elements old = entry["old"] is { } value ? [("", value)] : entry.With("old:");
         HashSet<string> gone = [.. entry.With("del:").Select(static element => element.Name)];
@@ -58,6 +57,8 @@ internal sealed class ReplayedKeys
         }
     }
 
+    private static bool IsOpaque(string? type) => DataTypes.All.Any(each => each.Name == type && each.IsOpaque);
+
     private static string[] Sorted(Elements elements) =>
         [.. elements.Select(static element => $"{element}").Order(StringComparer.Ordinal)];
 
@@ -78,7 +79,7 @@ internal sealed class ReplayedKeys
                 FeedClient.Pairs(entry.Items[1]).Select(pair => ($"{entry.Items[0].Text}:{pair.Name}", pair.Value))),
         ],
         "TSDB-TYPE" => [.. client.Call("TS.RANGE", key, "-", "+").Items.SelectMany(FeedClient.Pairs)],
-        BloomType => [],
+        _ when IsOpaque(type) => [],
         _ => [.. client.Call("FT.SUGGET", key, "w", "MAX", "99").Items.Select(static text => (text.Text, "2"))],
     };
 

@@ -65,6 +65,16 @@ internal static class WriteExamples
         .. After("DEL bf",
             "BF.RESERVE bf 0.1 9", "BF.ADD bf a", "BF.MADD bf a b", "BF.INSERT bf ITEMS a",
             "BF.LOADCHUNK bf 1 <filter>"),
+        .. After("DEL cf",
+            "CF.RESERVE cf 9", "CF.ADD cf a", "CF.ADDNX cf a", "CF.INSERT cf ITEMS a", "CF.INSERTNX cf ITEMS a",
+            "CF.ADD cf a; CF.DEL cf a", "CF.ADD cf a; CF.ADD cf b; CF.DEL cf a; CF.COMPACT cf",
+            "CF.LOADCHUNK cf 1 <cuckoo>"),
+        .. After("DEL cms cms2; CMS.INITBYDIM cms 9 2",
+            "CMS.INITBYDIM cms2 9 2", "CMS.INITBYPROB cms2 0.1 0.1", "CMS.INCRBY cms a 1",
+            "CMS.INCRBY cms a 1; CMS.MERGE cms 2 cms cms"),
+        .. After("DEL top top2; TOPK.RESERVE top 3", "TOPK.RESERVE top2 3", "TOPK.ADD top a", "TOPK.INCRBY top a 2"),
+        .. After("DEL td td2; TDIGEST.CREATE td; TDIGEST.ADD td 1",
+            "TDIGEST.CREATE td2", "TDIGEST.ADD td 2", "TDIGEST.RESET td", "TDIGEST.MERGE td2 1 td"),
         .. After("FT.SUGADD words w 2", "FT.SUGADD words w# 2", "FT.SUGDEL words w"),
     ];
 
