@@ -67,6 +67,7 @@ internal static class FeedCommands
             {
                 Name = "torc.feed|info", Arity = 3, Kind = CommandKind.Plan, MinClusterLevel = ClusterLevel.Feeds,
                 MakePlan = static () => new FeedInfoPlan(), Flags = CommandFlags.NoScript | CommandFlags.NoMulti,
+                Databases = DatabaseNeeds.None, // the plan checks the feed's database
                 Categories = ["read", "slow"], Group = "server", Syntax = "name", Complexity = "O(S) for S streams",
                 Summary = "Describes a change feed, its streams and their consumer groups. The lag of a group that was "
                     + "moved to an arbitrary ID is an estimate.",
@@ -74,6 +75,7 @@ internal static class FeedCommands
             new()
             {
                 Name = "torc.feed|list", Arity = 2, Kind = CommandKind.Session, OnSession = OnList,
+                Databases = DatabaseNeeds.None,
                 Flags = CommandFlags.NoScript, Categories = ["read", "slow"], Group = "server",
                 Complexity = "O(N) for N feeds",
                 Summary = "Lists the names of the change feeds of all databases that you may use.",

@@ -3,6 +3,7 @@ using Torc.Commands.Restore.Reading;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
+using Torc.Node.Clients.Access;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Expiry;
@@ -59,7 +60,7 @@ internal static class TransferCommands
             [
                 MakeImportSubcommand("get", 2, "", "Returns the phase and source of an unfinished import, or an empty string.") with
                 {
-                    Categories = CategoryNames.KeyspaceReadSlow,
+                    Categories = CategoryNames.KeyspaceReadSlow, Databases = DatabaseNeeds.None,
                 },
                 MakeImportSubcommand("set", 3, "text", "Records the phase and source of an unfinished import.") with
                 {

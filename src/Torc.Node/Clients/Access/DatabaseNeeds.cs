@@ -6,6 +6,9 @@ namespace Torc.Node.Clients.Access;
 /// <summary>The databases that a command uses, all of which one <see cref="Selector"/> must allow.</summary>
 internal sealed record DatabaseNeeds
 {
+    /// <summary>For a command that does not use the selected database, although its categories suggest it.</summary>
+    public static DatabaseNeeds None { get; } = new();
+
     public static DatabaseNeeds Selected { get; } = new() { UsesSelected = true };
 
     /// <summary>For a command that changes or reveals the data of every database.</summary>

@@ -198,6 +198,14 @@ public sealed class DatabaseRuleTests
     }
 
     [Fact]
+    public void The_commands_that_an_export_sends_before_it_selects_a_database_are_allowed()
+    {
+        LogIn("db=1");
+
+        Pipeline("TORC.IMPORT GET", "FUNCTION LIST", "TORC.FEED LIST", "TORC.FEED INFO f").ShouldNotContain("NOPERM");
+    }
+
+    [Fact]
     public void Reports_show_a_key_name_only_if_one_selector_allows_its_database_and_the_key()
     {
         LogIn("db=1 (db=2 ~public:*)");
