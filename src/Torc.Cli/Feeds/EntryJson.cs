@@ -72,7 +72,8 @@ internal static class EntryJson
             json.WriteString(name, TextOf(value.Bytes.Span, isBinary && !IsAlwaysText(kind)));
     }
 
-    private static bool IsAlwaysText(string kind) => kind is "event" or "txn" or "version" or "type";
+    private static bool IsAlwaysText(string kind) =>
+        kind is "event" or "txn" or "version" or "type" or "command" or "trim";
 
     private static string TextOf(ReadOnlySpan<byte> bytes, bool isBinary) =>
         isBinary ? Convert.ToBase64String(bytes) : Encoding.UTF8.GetString(bytes);

@@ -13,14 +13,14 @@ internal static class VerbOptions
     internal static Option<bool> Switch(string name, string meaning) =>
         new(name) { Description = meaning, Arity = ArgumentArity.Zero };
 
-    internal static byte? Database(ParseResult parsed, Option<string> option) => parsed.GetValue(option) switch
-    {
-        null => null,
-        string text when byte.TryParse(text, out byte number) && number < KeyspaceSettings.UserKeyspacesMax => number,
-        string text => throw new SettingException(
-            $"{option.Name} '{text}' is not a database. "
-                + $"Use a number from 0 to {KeyspaceSettings.UserKeyspacesMax - 1}."),
-    };
+    internal static byte? Database(ParseResult parsed, Option<string> option) =>
+        parsed.GetValue(option) is { } text ? Database(option, text) : null;
+
+    internal static byte Database(Option option, string text) =>
+        byte.TryParse(text, out byte number) && number < KeyspaceSettings.UserKeyspacesMax
+            ? number
+            : throw new SettingException($"{option.Name} '{text}' is not a database. "
+                + $"Use a number from 0 to {KeyspaceSettings.UserKeyspacesMax - 1}.");
 
     internal static void RequireAtMostOne(ParseResult parsed, params Option[] options)
     {

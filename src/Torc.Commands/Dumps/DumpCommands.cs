@@ -17,7 +17,7 @@ internal static class DumpCommands
     public const string BadChecksumError = "ERR DUMP payload version or checksum are wrong";
 
     /// <summary>The RDB versions of Redis 8.8 and Valkey 9.</summary>
-    private const int RedisVersionMax = 14, ValkeyVersion = 80;
+    public const int RedisVersionMax = 14, ValkeyVersion = 80;
 
     public static ReadOnlySpan<byte> BusyKeyError => "BUSYKEY Target key name already exists."u8;
 

@@ -20,6 +20,12 @@ internal sealed class ChangeFormat : IChangeFormat
 
     public ChangeValues Describe(in ValueChange change, FeedValues wanted, int bytesMax)
     {
+        ChangeValues values = DescribeValues(change, wanted, bytesMax);
+        return wanted.HasFlag(FeedValues.New) ? CommandFields.AddTo(values, change, bytesMax) : values;
+    }
+
+    private static ChangeValues DescribeValues(in ValueChange change, FeedValues wanted, int bytesMax)
+    {
         RowKind kind = change.After.Kind;
         if (change.IsReplacement || kind != change.Before.Kind || IsScalar(kind) || IsOpaque(kind))
         {

@@ -25,6 +25,7 @@ internal static class FeedCommands
         "DROP <name>", "    Stop recording, and delete the feed's streams.",
         "INFO <name>", "    Show the feed's options, the size of its streams, and the lag of their groups.",
         "LIST", "    List the feeds of all databases.",
+        "SETTLED", "    Return 1 if all earlier changes have entered the streams of their feeds.",
         "VERSION <key>", "    Show the version of a key, to compare with those of its entries.",
     ];
 
@@ -79,6 +80,15 @@ internal static class FeedCommands
                 Flags = CommandFlags.NoScript, Categories = ["read", "slow"], Group = "server",
                 Complexity = "O(N) for N feeds",
                 Summary = "Lists the names of the change feeds of all databases that you may use.",
+            },
+            new()
+            {
+                Name = "torc.feed|settled", Arity = 2, Kind = CommandKind.Plan,
+                MinClusterLevel = ClusterLevel.FeedVersions, MakePlan = static () => new SettledFeedsPlan(),
+                Flags = CommandFlags.NoScript | CommandFlags.NoMulti, Tips = CommandTips.Nondeterministic,
+                Categories = ["read", "slow"], Group = "server", Complexity = "O(P) for P partitions",
+                Summary = "Returns 1 if every change that was committed before the call has entered the streams of "
+                    + "its change feeds. Returns 0 if changes are waiting, which may also be later ones.",
             },
             new()
             {

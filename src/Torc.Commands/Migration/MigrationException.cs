@@ -1,4 +1,4 @@
 namespace Torc.Commands.Migration;
 
 /// <summary>An import or export cannot continue. The message names the cause and what to do.</summary>
-public sealed class MigrationException(string message) : Exception(message);
+public class MigrationException(string message) : Exception(message);

@@ -32,6 +32,17 @@ public static class RdbValues
         return dump.Written.ToArray();
     }
 
+    /// <summary>Encodes a value for RESTORE in Valkey, whose field TTLs differ from those of Redis.</summary>
+    public static byte[] DumpForValkey(SavedValue value)
+    {
+        if (!value.Head.HasFieldExpiries(value.Bytes))
+            return Dump(value);
+        using var dump = new ByteWriter();
+        ElementDump.WriteValkeyHash(dump, value.Bytes);
+        DumpWriter.End(dump, DumpCommands.ValkeyVersion);
+        return dump.Written.ToArray();
+    }
+
     /// <summary>The name that TYPE returns.</summary>
     public static string TypeName(RowKind kind) => DataTypes.NameOf(kind);
 

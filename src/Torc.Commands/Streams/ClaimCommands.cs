@@ -1,4 +1,6 @@
+using System.Text;
 using Torc.Commands.Collections;
+using Torc.Commands.Dumps;
 using Torc.Core.Rows.Streams;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -38,6 +40,52 @@ internal static class ClaimCommands
         public long Deliveries; // RETRYCOUNT, or -1 to increment the delivery count as usual
         public bool Forces, IdsOnly, KeepsDeleted;
         public StreamId LastId;
+    }
+
+    /// <summary>
+    /// Returns the arguments of an XCLAIM that has the same effect at any later time as an XCLAIM or XAUTOCLAIM that
+    /// has just succeeded.
+    /// </summary>
+    /// <param name="request">The command.</param>
+    /// <param name="before">The stream before the command.</param>
+    /// <param name="nowMs">The time at which the command ran.</param>
+    public static List<byte[]> ArgumentsForReplay(Request request, in StreamView before, long nowMs)
+    {
+        CommandBuffer arguments = request.Arguments;
+        using StreamGroup group = GroupAccess.Find(before, arguments[2])!;
+        List<StreamId> ids = [];
+        List<byte[]> rest = ["TIME"u8.ToArray(), DumpReader.ToDecimalBytes(nowMs)];
+        if (request.Spec.Name == "xautoclaim")
+        {
+            TryParse(arguments, out AutoOptions scan);
+            int consumer = group.FindConsumer(arguments[3]) is >= 0 and int known
+                ? known
+                : group.AddConsumer(arguments[3], nowMs);
+            List<StreamId> deleted = [];
+            Claim(before, group, consumer, scan, nowMs, ids, deleted);
+            ids.AddRange(deleted);
+            if (scan.IdsOnly)
+                rest.Add("JUSTID"u8.ToArray());
+        }
+        else
+        {
+            TryParse(arguments, nowMs, out Options options);
+            var finder = new StreamFinder(before);
+            for (int at = IdsAt; at < options.IdsEnd; at++)
+            {
+                StreamId id = StreamIdText.Parse(arguments[at]);
+                if (group.FindPending(id)?.IsIdleFor(options.IdleMs, nowMs) != false || !finder.TryFind(id, out _))
+                    ids.Add(id);
+            }
+            for (int at = options.IdsEnd; at < arguments.Count; at++)
+                rest.Add(arguments[at].ToArray());
+        }
+        // XCLAIM needs an ID even if it only creates the consumer, and no entry has the ID 0-0.
+        return
+        [
+            arguments[1].ToArray(), arguments[2].ToArray(), arguments[3].ToArray(), "0"u8.ToArray(),
+            .. ids.DefaultIfEmpty(StreamId.Zero).Select(static id => Encoding.ASCII.GetBytes(id.ToString())), .. rest,
+        ];
     }
 
     private static string? TryParse(CommandBuffer arguments, long nowMs, out Options options)

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Torc.Commands.Migration;
 using Torc.Commands.Restore;
@@ -7,6 +8,17 @@ using Torc.Core.Maps;
 using Torc.Protocols.Resp;
 
 namespace Torc.Services.Migration;
+
+/// <summary>A value that includes exactly the key's change feed entries up to a version.</summary>
+internal sealed record VersionedValue(SavedValue Value, string Version)
+{
+    /// <summary>The version that includes all entries of the commit with this timestamp.</summary>
+    internal static string VersionAt(ulong milliseconds, ulong counter) => string.Create(
+        CultureInfo.InvariantCulture, $"{(milliseconds << Core.Clocks.Version.CounterBits) | counter:x16}ffff");
+}
+
+/// <summary>A value cannot be read in pieces, because it keeps changing.</summary>
+internal sealed class BusyValueException(string message) : MigrationException(message);
 
 /// <summary>Reads a cluster's keys in their stored form. Each value is a consistent snapshot of its key.</summary>
 /// <param name="cluster">The connection that reads the keys.</param>
@@ -53,7 +65,12 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
     }
 
     /// <summary>Returns each key's value, or null if the key does not exist or the consumer has taken it.</summary>
-    internal IEnumerable<SavedValue?> Read(int database, IEnumerable<byte[]> keys, IPieceConsumer? consumer = null)
+    internal IEnumerable<SavedValue?> Read(int database, IEnumerable<byte[]> keys, IPieceConsumer? consumer = null) =>
+        ReadVersioned(database, keys, consumer).Select(static read => read?.Value);
+
+    /// <summary>Like <see cref="Read"/>, and also returns the version of each value.</summary>
+    internal IEnumerable<VersionedValue?> ReadVersioned(
+        int database, IEnumerable<byte[]> keys, IPieceConsumer? consumer = null)
     {
         foreach (byte[][] chunk in keys.Chunk(BatchKeys))
         {
@@ -63,15 +80,18 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
             foreach ((byte[] key, RespValue reply) in chunk.Zip(cluster.CallOrThrow(batch).Skip(1)))
             {
                 yield return Piece.Of(reply) is not { } piece ? null
-                    : piece.Bytes.Length == piece.Total ? new SavedValue(key, piece.Head, piece.Bytes.ToArray())
-                    : ReadLong(database, key, piece, consumer);
+                    : piece.Bytes.Length < piece.Total ? ReadLong(database, key, piece, consumer)
+                    : new VersionedValue(new SavedValue(key, piece.Head, piece.Bytes.ToArray()), piece.FeedVersion);
             }
         }
     }
 
     /// <summary>The code of each function library, by its name.</summary>
-    internal Dictionary<string, byte[]> Functions() => cluster.CallOrThrow(0, "FUNCTION", "LIST", "WITHCODE").Items
-        .ToDictionary(static library => library["library_name"]!.Text, static library => library["library_code"]!.Bytes.ToArray());
+    internal Dictionary<string, byte[]> Functions() =>
+        LibrariesIn(cluster.CallOrThrow(0, "FUNCTION", "LIST", "WITHCODE"));
+
+    internal static Dictionary<string, byte[]> LibrariesIn(RespValue list) => list.Items.ToDictionary(
+        static library => library["library_name"]!.Text, static library => library["library_code"]!.Bytes.ToArray());
 
     private bool IsFeedStream(byte[] key, Dictionary<string, int> streamCounts)
     {
@@ -92,7 +112,7 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
         return count > 0 ? count : FeedDefinition.StreamsMax;
     }
 
-    private SavedValue? ReadLong(int database, byte[] key, Piece? first, IPieceConsumer? consumer)
+    private VersionedValue? ReadLong(int database, byte[] key, Piece? first, IPieceConsumer? consumer)
     {
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
@@ -115,9 +135,9 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
                     + $"changed while it was being read. {ChangedAdvice}");
             }
             if (Join(database, start, first) is { } value)
-                return value;
+                return new VersionedValue(value, first.FeedVersion);
         }
-        throw new MigrationException($"{KeyText.Of(key, database)} is too large to be read at once, and changed "
+        throw new BusyValueException($"{KeyText.Of(key, database)} is too large to be read at once, and changed "
             + $"during each of {AttemptsMax} attempts to read it. {ChangedAdvice}");
 
         IEnumerable<ReadOnlyMemory<byte>> Stream(Piece start) => RemainingPieces(database, key, start)
@@ -164,9 +184,18 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
     /// </summary>
     private sealed record Piece(ValueHead Head, string Version, long Total, ReadOnlyMemory<byte> Bytes)
     {
+        /// <summary>
+        /// The version as a change feed writes it. The reply has MILLISECONDS.COUNTER@NODE.INCARNATION.
+        /// </summary>
+        internal string FeedVersion => Version.Split('.', '@') is [var milliseconds, var counter, ..]
+            ? VersionedValue.VersionAt(NumberOf(milliseconds), NumberOf(counter))
+            : Version;
+
         internal static Piece? Of(RespValue reply) => reply.IsNull ? null
             : ValueHead.TryRead(reply.Items[0].Bytes.Span, out ValueHead head)
                 ? new Piece(head, reply.Items[1].Text, reply.Items[2].Integer, reply.Items[3].Bytes)
             : throw new MigrationException("the cluster has a type that this version of torc does not know");
+
+        private static ulong NumberOf(string digits) => ulong.Parse(digits, CultureInfo.InvariantCulture);
     }
 }

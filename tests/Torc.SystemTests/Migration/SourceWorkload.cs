@@ -38,6 +38,9 @@ internal sealed class SourceWorkload(IEnumerable<int> ports, int seed) : IDispos
     private volatile bool _stops;
     private int _sent;
 
+    /// <summary>Commands with this argument are not sent.</summary>
+    internal string? SkippedOption { get; init; }
+
     /// <summary>Writes a function, values in the encodings for large collections, and random keys.</summary>
     internal void Fill()
     {
@@ -91,6 +94,8 @@ internal sealed class SourceWorkload(IEnumerable<int> ports, int seed) : IDispos
 
     private void Call(string[] command)
     {
+        if (SkippedOption is not null && command.Contains(SkippedOption))
+            return;
         RespValue reply = _clients.Values.First().Call(command);
         if (reply.IsError && reply.Text.Split(' ', ':') is ["MOVED", .., var port])
             _clients[int.Parse(port, CultureInfo.InvariantCulture)].Call(command);

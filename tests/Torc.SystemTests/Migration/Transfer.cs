@@ -22,17 +22,24 @@ internal static class Transfer
     /// <summary>Starts <c>torc import --follow --verify</c>, and waits for the initial copy.</summary>
     internal static TorcProcess Follow(int port, TorcNode node) => Follow(node, Url(port), "--verify");
 
-    internal static TorcProcess Follow(TorcNode node, params string[] arguments)
+    internal static TorcProcess Follow(TorcNode node, params string[] arguments) =>
+        Start(node, ["import", .. arguments]);
+
+    /// <summary>Starts <c>torc export --follow</c>, and waits for the initial copy.</summary>
+    internal static TorcProcess Export(TorcNode node, int port, params string[] options) =>
+        Start(node, ["export", Url(port), .. options]);
+
+    private static TorcProcess Start(TorcNode node, string[] arguments)
     {
-        var import = TorcProcess.Start(["import", .. arguments, "--follow", $"--node=127.0.0.1:{node.Port}"]);
+        var process = TorcProcess.Start([.. arguments, "--follow", $"--node=127.0.0.1:{node.Port}"]);
         try
         {
-            AwaitMessage(import, "following:");
-            return import;
+            AwaitMessage(process, "following:");
+            return process;
         }
         catch
         {
-            import.Dispose();
+            process.Dispose();
             throw;
         }
     }

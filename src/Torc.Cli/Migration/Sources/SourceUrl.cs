@@ -17,17 +17,17 @@ internal sealed record SourceUrl(HostAndPort Address, string User, string Passwo
     internal static bool IsUrl(string source) => source.Contains("://", StringComparison.Ordinal);
 
     /// <summary>The errors do not repeat the URL, because it may contain a password.</summary>
-    internal static SourceUrl Parse(string text)
+    internal static SourceUrl Parse(string text, string role = "source")
     {
         if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? url) || url.Host.Length == 0
             || url.Scheme is not ("redis" or "rediss" or "valkey" or "valkeys")
             || url.Query.Length + url.Fragment.Length > 0)
-            throw new SettingException($"the source must have the form {Form}. Percent-encode special characters.");
+            throw new SettingException($"the {role} must have the form {Form}. Percent-encode special characters.");
         uint? database = url.AbsolutePath.Trim('/') switch
         {
             "" => null,
             string path when uint.TryParse(path, out uint number) => number,
-            _ => throw new SettingException("the path of the source URL must be a database number, such as /0."),
+            _ => throw new SettingException($"the path of the {role} URL must be a database number, such as /0."),
         };
         string[] login = [.. url.UserInfo.Split(':', 2).Select(Uri.UnescapeDataString)];
         return new SourceUrl(

@@ -36,7 +36,7 @@ internal sealed class TargetCluster
         }
         if (IntegerField("on-cluster-port") != 0)
             throw new MigrationException($"{address} is the port for cluster clients. Use the node's Redis port");
-        if (IntegerField("level") < ClusterLevel.Redis8 || _info["addresses"] is not { } members)
+        if (Level < ClusterLevel.Redis8 || _info["addresses"] is not { } members)
             throw new MigrationException($"this needs cluster level {ClusterLevel.Redis8}. Upgrade all nodes first");
         Addresses = [.. AddressesOf(members).Where(static member => member.Port > 0).Prepend(node.Address).Distinct()];
         ArgumentBytesMax = IntegerField("argument-bytes");
@@ -44,6 +44,8 @@ internal sealed class TargetCluster
     }
 
     internal long Id => _info["cluster"]!.Integer;
+
+    internal int Level => IntegerField("level");
 
     /// <summary>
     /// The address that the user specified, followed by the members' addresses when this object was created.

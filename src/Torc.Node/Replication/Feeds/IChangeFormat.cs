@@ -1,5 +1,6 @@
 using Torc.Core.Feeds;
 using Torc.Core.Rows;
+using Torc.Node.Replication.Contracts;
 
 namespace Torc.Node.Replication.Feeds;
 
@@ -38,6 +39,9 @@ internal readonly ref struct ValueChange(RowView before, long beforeMs, RowView 
 
     /// <summary>The new value is an edit of a large hash, of which only the removal of expired fields counts.</summary>
     public bool IsExpiry { get; init; }
+
+    /// <summary>The command that ran on the key, and its Unix time. Null for an expiry or a snapshot.</summary>
+    public (Request Request, long WallMs)? Command { get; init; }
 }
 
 /// <summary>

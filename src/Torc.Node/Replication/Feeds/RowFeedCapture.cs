@@ -192,6 +192,7 @@ internal sealed class RowFeedCapture(FeedDefinition[] feeds, FeedValues values)
             context.IsLive ? context.Row : RowView.Absent, wallMs, isLive ? delta : RowView.Absent, wallMs)
         {
             IsReplacement = KeyEvents.ReplacesValue(context.Request.Spec),
+            Command = (context.Request, context.Now.WallMs),
         };
         FeedValues wanted = OmitsValues ? FeedValues.None : values;
         Pending.Add(Describe(shard, KeyEvents.ForFeed(context, delta), change, wanted));

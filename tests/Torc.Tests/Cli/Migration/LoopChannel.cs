@@ -5,6 +5,7 @@ using Torc.Protocols.Resp;
 using Torc.Services.Migration;
 using Torc.Storage;
 using Torc.Tests.Commands.Indexes;
+using Torc.Tests.Node;
 
 namespace Torc.Tests.Cli.Migration;
 
@@ -17,6 +18,8 @@ internal sealed class LoopChannel(int nodes = 3, int segmentBytes = 1 << 20) : I
         Mode = StorageMode.Memory,
         LargeRows = new LargeCollections(),
     });
+
+    public LoopCluster Loop => _cluster.Loop;
 
     /// <summary>The number of calls that still succeed. Later calls throw, to simulate killing the importer.</summary>
     public int CallsLeft { get; set; } = int.MaxValue;
