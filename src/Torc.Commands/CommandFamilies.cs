@@ -1,4 +1,5 @@
 using Torc.Commands.Administration;
+using Torc.Commands.Arrays;
 using Torc.Commands.Autoscaling;
 using Torc.Commands.Backups;
 using Torc.Commands.BloomFilters;
@@ -117,6 +118,7 @@ public static class CommandFamilies
         .. MoveElementCommands.Specs,
         .. ListMultiPopCommand.Specs,
         .. BlockingPops.Specs,
+        .. ArrayCommands.Specs,
         .. EntryCommands.Specs,
         .. EntryRangeCommands.Specs,
         .. ReadCommands.Specs,

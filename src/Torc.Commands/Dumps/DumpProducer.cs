@@ -1,4 +1,5 @@
 using System.Text;
+using Torc.Commands.Arrays;
 using Torc.Commands.Hashes;
 using Torc.Commands.Streaming;
 using Torc.Commands.Streams;
@@ -43,6 +44,10 @@ internal abstract class DumpProducer(ushort version) : ReplyProducer
             var end = new ByteWriter();
             StreamDump.WriteEnd(end, stream, type, wallMs);
             context.Stream(ContentRange.OfEntries(stream, StreamId.Zero, StreamId.Max), new Blocks(type, end));
+        }
+        else if (row.Kind == RowKind.Array)
+        {
+            context.Stream(ContentRange.OfRanks(row, 0, row.Count), new ArrayElements());
         }
         else if (DataTypes.Of(row.Kind) is CollectionType type)
         {
@@ -143,6 +148,17 @@ internal abstract class DumpProducer(ushort version) : ReplyProducer
             }
             return count;
         }
+    }
+
+    private sealed class ArrayElements() : DumpProducer(ArrayDump.RdbVersion)
+    {
+        protected override void WriteStart(ByteWriter to)
+        {
+            to.WriteByte((byte)DumpType.Array);
+            DumpWriter.Number(to, (ulong)Count);
+        }
+
+        protected override int Encode(ReadOnlySpan<byte> packed, ByteWriter to) => ArrayDump.WriteAll(to, packed);
     }
 
     private sealed class Blocks(DumpType type, ByteWriter end) : DumpProducer(StreamType.VersionOf(type))

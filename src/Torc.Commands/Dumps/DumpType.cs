@@ -49,4 +49,5 @@ internal enum DumpType : byte
 
     /// <summary>Redis 8.8: also has the pending entries that XNACK released.</summary>
     StreamWithReleased = 27,
+    Array = 28,
 }

@@ -1,3 +1,4 @@
+using Torc.Commands.Arrays;
 using Torc.Core.Rows;
 using Torc.Node.Clients.Streaming;
 using Torc.Node.Replication.Contracts;
@@ -6,13 +7,14 @@ namespace Torc.Commands.Dumps;
 
 /// <summary>
 /// Converts the payload of RESTORE to packed elements, a piece at a time. It reads the encodings that Redis and Torc
-/// use for large lists, sets, sorted sets and hashes without field TTLs. Its reader has to check for duplicates.
+/// use for large lists, arrays, sets, sorted sets and hashes without field TTLs. Its reader must check for duplicates.
 /// </summary>
 /// <param name="steps">The command.</param>
 /// <param name="kind">The type of the collection.</param>
 /// <param name="bytesMax">The limit for all elements, because a compressed payload can expand almost 90 times.</param>
 internal sealed class DumpedElements(PlanSteps steps, RowKind kind, long bytesMax) : IPieceSource
 {
+    private ArrayDump? _array;
     private long _convertedBytes;
     private int _offset; // 0 before the header has been read
     private int _left; // elements, or the nodes of a quicklist
@@ -21,8 +23,8 @@ internal sealed class DumpedElements(PlanSteps steps, RowKind kind, long bytesMa
 
     private ReadOnlySpan<byte> Contents => steps.Context.Arguments[DumpCommands.PayloadAt][..^DumpReader.FooterBytes];
 
-    public static bool CanRead(DumpType type) =>
-        type is DumpType.List or DumpType.ListPacks or DumpType.Set or DumpType.SortedSet or DumpType.Hash;
+    public static bool CanRead(DumpType type) => type
+        is DumpType.List or DumpType.ListPacks or DumpType.Set or DumpType.SortedSet or DumpType.Hash or DumpType.Array;
 
     public PlanStep Read(ByteWriter to) => PlanStep.Run(ReadPiece(to));
 
@@ -53,7 +55,8 @@ internal sealed class DumpedElements(PlanSteps steps, RowKind kind, long bytesMa
         {
             dump.Byte();
             _left = dump.Count();
-            isValid = _left > 0;
+            _array = kind == RowKind.Array ? new ArrayDump() : null;
+            isValid = _left > 0 && (_array is null || ArrayDump.TryReadHead(ref dump, to));
         }
         var type = (DumpType)Contents[0];
         for (int end = to.Length + pieceBytes; isValid && _left > 0 && to.Length < end && !dump.Failed; _left--)
@@ -74,6 +77,8 @@ internal sealed class DumpedElements(PlanSteps steps, RowKind kind, long bytesMa
 
     private bool TryConvertElement(ref DumpReader dump, ByteWriter to)
     {
+        if (_array is not null)
+            return _array.TryReadElements(ref dump, count: 1, to);
         byte[] name = dump.Text();
         if (kind == RowKind.SortedSet)
         {

@@ -77,7 +77,7 @@ internal sealed class LongRestore(PlanSteps steps)
         long bytesMax =
             Node.Shards[0].IsPersistent ? long.MaxValue : Node.Shards[0].Chunks.BytesMaxOf(Arguments[KeyAt]);
         IPieceSource elements = new DumpedElements(steps, type.Kind, bytesMax);
-        if (type.Kind != RowKind.List)
+        if (!type.Kind.IsPlainList())
             elements = new SortedPieces(steps, elements, type.Kind, ElementOrder.ByName)
             {
                 DuplicateError = DumpCommands.BadDataError,

@@ -1,3 +1,4 @@
+using Torc.Commands.Arrays;
 using Torc.Commands.Dumps;
 using Torc.Commands.Suggestions;
 using Torc.Commands.TimeSeries.Samples;
@@ -22,10 +23,15 @@ internal static class FeedEntryElements
     private static List<ChangedElement> Of(RowKind kind, List<ChangedElement> stored) => kind switch
     {
         RowKind.List => stored.ConvertAll(static item => new ChangedElement(DumpReader.ToDecimalBytes(item.Index), item.Name)),
+        RowKind.Array => stored.ConvertAll(static element => Of(new ArrayElement(element.Name))),
         RowKind.SortedSet => stored.ConvertAll(static member => member with { Value = Digits(member.Score) }),
         RowKind.Suggestions => stored.ConvertAll(static entry => Of(new Suggestion(entry.Name))),
         _ => stored,
     };
+
+    private static ChangedElement Of(ArrayElement element) => element.IsHead
+        ? new("next"u8.ToArray(), ArrayAccess.DigitsOf(element.Next))
+        : new(ArrayAccess.DigitsOf(element.Index), element.Value.ToArray());
 
     private static ChangedElement Of(Suggestion suggestion) => new(suggestion.Text.ToArray(), Digits(suggestion.Score));
 

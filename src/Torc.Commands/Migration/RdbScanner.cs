@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Torc.Commands.Arrays;
 using Torc.Commands.Dumps;
 
 namespace Torc.Commands.Migration;
@@ -88,13 +89,19 @@ internal sealed class RdbScanner(SourceInput input)
                 SkipElements(type);
                 SkipStreamEnd(type);
                 break;
+            case DumpType.Array:
+                ulong count = ReadNumber();
+                SkipArrayHead();
+                for (; count > 0; count--)
+                    SkipElement(type);
+                break;
             case DumpType.Module:
                 ReadNumber();
                 SkipModuleItems();
                 break;
             default:
                 throw new InvalidDataException($"RDB type {(byte)type} is unknown, so the rest cannot be read. If the "
-                    + "key has a type that Torc lacks, such as an array, delete it from the source");
+                    + "key has a type that Torc lacks, delete it from the source");
         }
     }
 
@@ -127,9 +134,17 @@ internal sealed class RdbScanner(SourceInput input)
         }
     }
 
+    /// <summary>Skips the insert position of an array. <see cref="ArrayDump"/> documents this format.</summary>
+    public void SkipArrayHead() => SkipNumbers(ReadNumber() == 0 ? 0 : 1);
+
     /// <summary>Skips an element, a list's node, or the ID and the listpack of a stream's block.</summary>
     public void SkipElement(DumpType type)
     {
+        if (type == DumpType.Array)
+        {
+            SkipArrayElement();
+            return;
+        }
         if (type is DumpType.ListPacks or DumpType.HashWithTtls)
             ReadNumber();
         SkipText();
@@ -162,6 +177,15 @@ internal sealed class RdbScanner(SourceInput input)
             }
         }
         SkipNumbers(2); // the counts of added IDs and of duplicates
+    }
+
+    private void SkipArrayElement()
+    {
+        ReadNumber();
+        if (ReadNumber() is (ulong)ArrayValueTag.Integer or (ulong)ArrayValueTag.Double)
+            input.Take(sizeof(long));
+        else
+            SkipText();
     }
 
     private void SkipElements(DumpType type)

@@ -2,6 +2,7 @@
 // batch after batch, and opens a scratch file only if the value exceeds the size limit in SpoolOptions. It decodes each
 // batch as if it were a whole value, so the elements pass the same checks as those of a small collection.
 
+using Torc.Commands.Arrays;
 using Torc.Commands.Dumps;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
@@ -22,6 +23,7 @@ internal sealed class RdbSpooler(SourceInput input, RdbScanner scanner, SpoolOpt
     private DumpType _type;
     private ulong _left;
     private Stream? _file;
+    private Range _arrayHead; // of the retained input
 
     /// <summary>
     /// Returns the kind of a collection that can be spooled, or None. Redis uses its other encodings only for short
@@ -30,6 +32,7 @@ internal sealed class RdbSpooler(SourceInput input, RdbScanner scanner, SpoolOpt
     public static RowKind KindOf(DumpType type) => type switch
     {
         DumpType.List or DumpType.ZipLists or DumpType.ListPacks => RowKind.List,
+        DumpType.Array => RowKind.Array,
         DumpType.Set => RowKind.Set,
         DumpType.Hash => RowKind.Hash,
         DumpType.OldSortedSet or DumpType.SortedSet => RowKind.SortedSet,
@@ -45,6 +48,10 @@ internal sealed class RdbSpooler(SourceInput input, RdbScanner scanner, SpoolOpt
         _type = type;
         _left = scanner.ReadNumber();
         _batches.Clear();
+        int headStart = input.Retained.Length;
+        if (type == DumpType.Array)
+            scanner.SkipArrayHead();
+        _arrayHead = headStart..input.Retained.Length;
         long limit = scanner.UncompressedOffset + options.InMemoryBytesMax;
         while (_left > 0 && scanner.UncompressedOffset < limit)
             ScanBatch();
@@ -62,10 +69,13 @@ internal sealed class RdbSpooler(SourceInput input, RdbScanner scanner, SpoolOpt
     public SavedValue? Finish(byte[] key, long expiryMs)
     {
         var collection = new SpooledCollection(KindOf(_type), _file!);
-        bool isValid = true;
+        ArrayDump? array = _type == DumpType.Array ? new ArrayDump() : null;
+        bool isValid = array is null || TryAddArrayHead(collection);
         while (_batches.Count > 0 || _left > 0)
         {
-            isValid = isValid && _batches.TrueForAll(batch => TryAdd(collection, batch.Bytes, batch.Elements));
+            isValid = isValid && _batches.TrueForAll(batch => array is null
+                ? TryAdd(collection, batch.Bytes, batch.Elements)
+                : TryAddToArray(collection, array, batch.Bytes, (int)batch.Elements));
             _batches.Clear();
             release();
             if (_left > 0)
@@ -107,8 +117,29 @@ internal sealed class RdbSpooler(SourceInput input, RdbScanner scanner, SpoolOpt
         bool isRead = isStream
             ? StreamDump.TryReadBatch(ref reader, batch)
             : ElementDump.TryRead(ref reader, _type, collection.Kind, batch);
-        if (!isRead)
-            return !isStream && ElementDump.IsEmpty(ref again, _type, collection.Kind);
+        return isRead
+            ? TrySpool(collection, batch)
+            : !isStream && ElementDump.IsEmpty(ref again, _type, collection.Kind);
+    }
+
+    private bool TryAddArrayHead(SpooledCollection collection)
+    {
+        using var batch = new ByteWriter();
+        var reader = new DumpReader(input.Retained[_arrayHead], 0);
+        ElementWriter.WriteHeader(batch, 1);
+        return ArrayDump.TryReadHead(ref reader, batch) && TrySpool(collection, batch);
+    }
+
+    private bool TryAddToArray(SpooledCollection collection, ArrayDump array, Range bytes, int elements)
+    {
+        using var batch = new ByteWriter();
+        var reader = new DumpReader(input.Retained[bytes], SourceInput.RecordBytesMax);
+        ElementWriter.WriteHeader(batch, elements);
+        return array.TryReadElements(ref reader, elements, batch) && TrySpool(collection, batch);
+    }
+
+    private static bool TrySpool(SpooledCollection collection, ByteWriter batch)
+    {
         try
         {
             return collection.TryAdd(batch.Written.ToArray());

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using Torc.Commands.Arrays;
 using Torc.Commands.Dumps;
 using Torc.Commands.Hashes;
 using Torc.Commands.Restore;
@@ -67,7 +68,7 @@ public sealed class RdbWriter : IExportWriter
     {
         RowKind kind = start.Head.Kind;
         HashHeader hash = kind == RowKind.Hash ? HashHeader.Read(start.Bytes) : default;
-        if (DataTypes.Find(kind) is not CollectionType type
+        if (DataTypes.Find(kind) is not ({ } type and (CollectionType or ArrayType))
             || (start.Head.HasFieldExpiries(start.Bytes) && !hash.IsIndexed))
             return false;
         if (_truncate is not null)
@@ -79,7 +80,8 @@ public sealed class RdbWriter : IExportWriter
         DumpWriter.Text(_pending, start.Key);
         if (hash.IsIndexed && !_isForValkey)
             _pending.WriteInt64(hash.EarliestMs);
-        DumpWriter.Number(_pending, (ulong)(LargeRow.CountOf(kind, start.Bytes) - hash.Deadlines));
+        int uncounted = kind == RowKind.Array ? 1 : hash.Deadlines; // the head of an array is not an element
+        DumpWriter.Number(_pending, (ulong)(LargeRow.CountOf(kind, start.Bytes) - uncounted));
         List<byte> unwritten = [];
         int headerBytes = ValuePatch.HeaderBytesOf(kind, start.Bytes);
         foreach (ReadOnlyMemory<byte> piece in rest.Prepend(start.Bytes.AsMemory(headerBytes)))
@@ -90,6 +92,8 @@ public sealed class RdbWriter : IExportWriter
         Check.That(unwritten.Count == 0);
         if (hash.IsIndexed && !_isForValkey)
             NoteRequirement(start, HashType.FieldExpiryDumpVersion);
+        else if (kind == RowKind.Array)
+            NoteRequirement(start, ArrayDump.RdbVersion);
         return true;
     }
 
@@ -169,7 +173,9 @@ public sealed class RdbWriter : IExportWriter
             ElementReader element = PackedElements.Read(kind, packed.Slice(used, length));
             if (element.IsDeadline)
                 continue;
-            if (earliestMs != 0 && _isForValkey)
+            if (kind == RowKind.Array)
+                ArrayDump.Write(_pending, new ArrayElement(element.Name));
+            else if (earliestMs != 0 && _isForValkey)
                 ElementDump.WriteValkeyField(_pending, element);
             else
                 ElementDump.WriteElement(_pending, kind, element, earliestMs);
@@ -198,6 +204,7 @@ public sealed class RdbWriter : IExportWriter
             : kind == RowKind.Stream && HasBoundaryLength(new StreamView(value.Bytes))
                 ? "Redis 8.8 or Valkey 9.1 for a stream field of a length that Redis 7.0 misreads"
             : version <= Redis7Version ? null
+            : kind == RowKind.Array ? "Redis 8.8 for arrays"
             : kind == RowKind.Hash ? "Redis 7.4 for field TTLs (for Valkey 9, use --format valkey)"
             : "Redis 8.8 for XNACK or idempotent stream producers";
         if (requirement is not null)

@@ -1,3 +1,4 @@
+using Torc.Commands.Arrays;
 using Torc.Commands.Json.Fragments;
 using Torc.Commands.Sketches;
 using Torc.Commands.Types;
@@ -126,6 +127,7 @@ internal sealed class AuditJob : ShardJob
             IContentAudit? content = row.Kind switch
             {
                 RowKind.List => null,
+                RowKind.Array => new ArrayAudit(),
                 RowKind.Stream => new StreamAudit(row),
                 RowKind.JsonFragments => new FragmentAudit(row.Count),
                 RowKind.Series => new SeriesAudit(row.Count),

@@ -1,4 +1,5 @@
 using System.Text;
+using Torc.Commands.Arrays;
 using Torc.Commands.BloomFilters;
 using Torc.Commands.Hashes;
 using Torc.Commands.Json;
@@ -28,6 +29,7 @@ internal static class DataTypes
         new StringType(), new HashType(), new SetType(), new SortedSetType(), new ListType(), new StreamType(),
         new JsonDocumentType(), new FragmentedJsonType(), new SuggestionsType(), new SeriesType(), new BloomType(),
         new CuckooType(), new CountMinType(), new TopKType(), new TDigestType(),
+        new ArrayType(),
     ];
 
     private static readonly DataType?[] ByKind =

@@ -9,7 +9,7 @@ using Torc.Core.Rows.Trees;
 
 namespace Torc.Core.Spooling;
 
-/// <param name="kind">A list, a set, a sorted set, a stream, or a hash without field TTLs.</param>
+/// <param name="kind">A plain list, a set, a sorted set, a stream, or a hash without field TTLs.</param>
 /// <param name="file">A seekable stream that stays open for as long as the collection is used.</param>
 public sealed class SpooledCollection(RowKind kind, Stream file)
 {
@@ -78,7 +78,7 @@ public sealed class SpooledCollection(RowKind kind, Stream file)
         using var header = new ByteWriter();
         ElementWriter.WriteHeader(header, Count);
         Header = NameOrder.WithFlag(kind, header.Written); // marks a hash or a set as sorted by name hash
-        return Count > 0 && (kind == RowKind.List || !(kind == RowKind.SortedSet ? _byName : _main).HasDuplicates());
+        return Count > 0 && (kind.IsPlainList() || !(kind == RowKind.SortedSet ? _byName : _main).HasDuplicates());
     }
 
     /// <param name="rest">A stream without entries, which has this stream's counters and consumer groups.</param>

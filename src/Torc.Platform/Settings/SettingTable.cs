@@ -371,9 +371,9 @@ public static class SettingTable
 
     public static readonly Setting<KeyEventKinds> KeyEvents = EventFlags(Operation, "notify-keyspace-events",
         "Keyspace notifications to publish, in Redis's letters. K and E select the channels __keyspace@0__ and "
-        + "__keyevent@0__. The events are g generic, $ strings, l lists, s sets, h hashes, z sorted sets, x expired "
-        + "keys, A all of these, n new keys, m key misses, o overwritten keys and c changed types. Setting it on one "
-        + "node applies it to all. Empty disables notifications.")
+        + "__keyevent@0__. The events are g generic, $ strings, l lists, s sets, h hashes, z sorted sets, a arrays, "
+        + "x expired keys, A all of these, n new keys, m key misses, o overwritten keys and c changed types. Setting "
+        + "it on one node applies it to all. Empty disables notifications.")
         with
     { IsRuntimeMutable = true };
     public static readonly Setting<int> SlowLogSlowerThan = Number(Operation, "slowlog-log-slower-than", 10_000, -1,

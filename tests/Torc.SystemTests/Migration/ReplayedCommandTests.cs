@@ -62,6 +62,23 @@ public sealed class ReplayedCommandTests
     }
 
     [SystemFact]
+    public void Arrays_are_imported_and_their_commands_replayed()
+    {
+        using var source = new RedisServer(RedisBuild.Redis8, Transfer.SourceOptions);
+        using RespClient admin = source.Connect();
+        using TorcCluster cluster = TorcCluster.Start(1, "--storage=memory");
+        Run(admin, "ARINSERT a 7 1.5 -0.0 short a-longer-value", "ARSET a 9000000000 x", "ARRING ring 3 a b c d");
+        using TorcProcess import = Transfer.Follow(source.Port, cluster[0]);
+
+        Run(admin, "ARMSET a 9 y 8 z", "ARDEL a 3", "ARDELRANGE a 8 5", "ARSEEK a 20");
+        Run(admin, "ARINSERT a i", "ARRING ring 5 e");
+
+        Transfer.CutOver(import);
+        using RespClient client = cluster[0].Connect();
+        client.Call("ARLASTITEMS", "ring", "9").Items.Select(static item => item.Text).ShouldBe(["b", "c", "d", "e"]);
+    }
+
+    [SystemFact]
     public void Redis_6_keeps_a_deleted_entry_pending_when_it_is_claimed()
     {
         using var source = new RedisServer(RedisBuild.Redis6);

@@ -59,7 +59,7 @@ public sealed class AclDifferentialTests
         using RespClient redisClient = redis.Connect(), torcClient = cluster[0].Connect();
 
         torcClient.Text(["ACL", "SETUSER", "ada", .. CommandsOf(redisClient).Select(static command => "-" + command.Name)]).ShouldBe("OK");
-        torcClient.Call("ACL", "CAT").Items.Select(static item => item.Text).ShouldBe(
+        torcClient.Call("ACL", "CAT").Items.Select(static item => item.Text).Except(["array"]).ShouldBe(
             [.. redisClient.Call("ACL", "CAT").Items.Select(static item => item.Text),
             "json", "search", "timeseries", "bloom", "cuckoo", "cms", "topk", "tdigest"]);
     }

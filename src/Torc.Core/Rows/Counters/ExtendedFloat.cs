@@ -1,10 +1,11 @@
-// The arithmetic of INCRBYFLOAT: x87 extended precision, which is Redis's `long double` on x86-64.
+// The arithmetic of INCRBYFLOAT and AROP: x87 extended precision, which is Redis's `long double` on x86-64.
 //
 // Redis parses with strtold, adds, prints with "%.17Lf" and trims trailing zeros. Clients compare the resulting text,
 // and .NET has no such type, so it is emulated with integers: a value is mantissa * 2^exponent with at most 64
 // significant bits, rounded half to even after each step. This is slow but exact, and INCRBYFLOAT is not a hot path.
 // Subnormals get no special handling, because they print as 0.
 
+using System.Globalization;
 using System.Numerics;
 using System.Text;
 
@@ -13,7 +14,7 @@ namespace Torc.Core.Rows.Counters;
 public readonly struct ExtendedFloat
 {
     private const int MantissaBits = 64;
-    private const int FractionDigits = 17;
+    private const int FractionDigits = 17, SignificantDigits = 17;
 
     /// <summary>Redis's limit on the length of a long double as text.</summary>
     private const int TextBytesMax = 5 * 1024;
@@ -41,7 +42,24 @@ public readonly struct ExtendedFloat
 
     public bool IsFinite => _infinity == 0;
 
+    public bool IsZero => IsFinite && _mantissa.IsZero;
+
     public ExtendedFloat Negated => new(-_mantissa, _exponent, -_infinity);
+
+    public static ExtendedFloat Of(BigInteger integer) => Round(integer, BigInteger.One, 0);
+
+    /// <summary>Converts a finite double, exactly.</summary>
+    public static ExtendedFloat OfDouble(double value)
+    {
+        const int DoubleFractionBits = 52;
+        int exponent = value == 0 ? 0 : Math.ILogB(value) - DoubleFractionBits;
+        return Round((long)Math.ScaleB(value, -exponent), BigInteger.One, exponent);
+    }
+
+    /// <summary>Rounds toward zero. Returns null if the value is outside the range of the result.</summary>
+    public long? Truncate() => IsAbove(Of(long.MaxValue)) || Of(long.MinValue).IsAbove(this)
+        ? null
+        : (long)(Shift(_mantissa, _exponent) / Shift(BigInteger.One, -_exponent));
 
     public bool IsAbove(ExtendedFloat other)
     {
@@ -79,7 +97,7 @@ public readonly struct ExtendedFloat
         }
         if (!TryDigits(unsigned, out string digits, out long scale))
             return false;
-        BigInteger number = BigInteger.Parse(digits, System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture);
+        BigInteger number = BigInteger.Parse(digits, NumberStyles.None, CultureInfo.InvariantCulture);
         if (negative)
             number = -number;
         if (number.IsZero)
@@ -119,11 +137,36 @@ public readonly struct ExtendedFloat
         Check.That(IsFinite);
         BigInteger scaled = BigInteger.Abs(_mantissa) * BigInteger.Pow(10, FractionDigits);
         scaled = _exponent >= 0 ? scaled << _exponent : DivideHalfToEven(scaled, BigInteger.One << -_exponent);
-        string digits = scaled.ToString(System.Globalization.CultureInfo.InvariantCulture).PadLeft(FractionDigits + 1, '0');
+        string digits = scaled.ToString(CultureInfo.InvariantCulture).PadLeft(FractionDigits + 1, '0');
         string text = string.Concat(digits.AsSpan(0, digits.Length - FractionDigits), ".", digits.AsSpan(digits.Length - FractionDigits));
         text = text.TrimEnd('0').TrimEnd('.');
         bool negative = _mantissa.Sign < 0 && text != "0";
         to.Write(Encoding.ASCII.GetBytes(negative ? "-" + text : text));
+    }
+
+    /// <summary>Formats the value as "%.17Lg" does.</summary>
+    public string ToSignificantDigits()
+    {
+        if (!IsFinite || IsZero)
+            return IsZero ? "0" : _infinity > 0 ? "inf" : "-inf";
+        BigInteger magnitude = BigInteger.Abs(_mantissa);
+        // The estimate of the first digit's power of ten is never too high.
+        int power = (int)Math.Floor((magnitude.GetBitLength() - 1 + _exponent) * Math.Log10(2)) - 1;
+        string digits;
+        do
+        {
+            int scale = SignificantDigits - 1 - ++power;
+            digits = DivideHalfToEven(
+                Shift(magnitude, _exponent) * BigInteger.Pow(10, Math.Max(scale, 0)),
+                Shift(BigInteger.Pow(10, Math.Max(-scale, 0)), -_exponent)).ToString(CultureInfo.InvariantCulture);
+        }
+        while (digits.Length > SignificantDigits);
+        bool isScientific = power is < -4 or >= SignificantDigits;
+        string text = isScientific ? digits.Insert(1, ".")
+            : power >= 0 ? digits.Insert(power + 1, ".")
+            : "0." + new string('0', -power - 1) + digits;
+        return (_mantissa.Sign < 0 ? "-" : "") + text.TrimEnd('0').TrimEnd('.')
+            + (isScientific ? power.ToString("'e'+00;'e'-00", CultureInfo.InvariantCulture) : "");
     }
 
     /// <summary>Splits "12.5e3" into the digits "125" and the power of ten 2.</summary>

@@ -27,8 +27,8 @@ internal sealed class CommandRights
 
     /// <summary>The ACL categories, in the order in which Redis lists them.</summary>
     public static IReadOnlyList<string> Categories { get; } =
-        ("keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin fast slow "
-            + "blocking dangerous connection transaction scripting json search timeseries bloom "
+        ("keyspace read write set sortedset list hash string array bitmap hyperloglog geo stream pubsub admin fast "
+            + "slow blocking dangerous connection transaction scripting json search timeseries bloom "
             + "cuckoo cms topk tdigest").Split(' ');
 
     /// <summary>

@@ -31,20 +31,21 @@ public enum KeyEventKinds
     Stored = 1 << 14,
     Overwritten = 1 << 15,
     TypeChanged = 1 << 16,
-    All = Generic | String | List | Set | Hash | SortedSet | Expired | Evicted | Stream | Module,
+    Array = 1 << 17,
+    All = Generic | String | List | Set | Hash | SortedSet | Expired | Evicted | Stream | Module | Array,
 }
 
 /// <summary>Converts between <see cref="KeyEventKinds"/> and the flag letters that Redis uses.</summary>
 public static class KeyEventLetters
 {
-    public const string Known = "Ag$lshzxeKEtmdnoc";
+    public const string Known = "Ag$lshzxeKEtmdanoc";
 
     private static readonly (char Letter, KeyEventKinds Kinds)[] Letters =
     [
         ('g', KeyEventKinds.Generic), ('$', KeyEventKinds.String), ('l', KeyEventKinds.List),
         ('s', KeyEventKinds.Set), ('h', KeyEventKinds.Hash), ('z', KeyEventKinds.SortedSet),
         ('x', KeyEventKinds.Expired), ('e', KeyEventKinds.Evicted), ('t', KeyEventKinds.Stream),
-        ('d', KeyEventKinds.Module), ('n', KeyEventKinds.New),
+        ('d', KeyEventKinds.Module), ('a', KeyEventKinds.Array), ('n', KeyEventKinds.New),
         ('o', KeyEventKinds.Overwritten), ('c', KeyEventKinds.TypeChanged),
         ('K', KeyEventKinds.KeyspaceChannel), ('E', KeyEventKinds.KeyeventChannel), ('m', KeyEventKinds.Missed),
     ];

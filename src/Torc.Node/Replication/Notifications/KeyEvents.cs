@@ -128,6 +128,13 @@ internal static class KeyEvents
         (KeyEventKinds.Module, "tdigest.reset"),
         (KeyEventKinds.Module, "tdigest.add"),
         (KeyEventKinds.Module, "tdigest.merge"),
+        (KeyEventKinds.Array, "arset"),
+        (KeyEventKinds.Array, "armset"),
+        (KeyEventKinds.Array, "ardel"),
+        (KeyEventKinds.Array, "ardelrange"),
+        (KeyEventKinds.Array, "arinsert"),
+        (KeyEventKinds.Array, "arring"),
+        (KeyEventKinds.Array, "arseek"),
     ];
 
     private static readonly byte[][] Names = [.. Table.Select(static entry => Encoding.ASCII.GetBytes(entry.Name))];

@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using System.Text;
 using Torc.Base;
 using Torc.Cli.Migration.Sources;
+using Torc.Commands.Arrays;
 using Torc.Commands.Dumps;
 using Torc.Commands.Migration;
 using Torc.Commands.Restore;
@@ -28,6 +29,7 @@ public sealed class RdbSpoolerTests
     [InlineData(RowKind.SortedSet)]
     [InlineData(RowKind.List)]
     [InlineData(RowKind.Stream)]
+    [InlineData(RowKind.Array)]
     public void A_long_collection_is_read_in_bounded_batches_and_gives_the_same_trees(RowKind kind)
     {
         for (ulong seed = 0; seed < 3; seed++)
@@ -53,6 +55,8 @@ public sealed class RdbSpoolerTests
     [InlineData("0E", "02 10 10000000 0D000000 0200 000161 03F8 FF 0B 0B000000 0A000000 0000 FF", "List")] // ziplists
     [InlineData("12", "02 02 0A 0A000000 0100 816102 FF 01 0162", "List")] // a listpack and a plain node
     [InlineData("03", "02 0161 03312E35 0162 FE", "SortedSet")] // scores as text
+    [InlineData("1C", "02 01 05 01 01 0700000000000000 05 03 0162", "Array")] // an integer and a short string
+    [InlineData("1C", "02 00 05 00 0161 05 00 0162", "damaged")]
     [InlineData("02", "03 0161 0162 0161", "damaged")]
     [InlineData("04", "02 0161 0131 0161 0132", "damaged")]
     [InlineData("03", "03 0161 0131 0162 0132 0161 0133", "damaged")]
@@ -118,6 +122,8 @@ public sealed class RdbSpoolerTests
         using var packed = new ByteWriter();
         using var stream = new StreamBuilder();
         var elements = new ElementTable(kind, default, wallMs: 0);
+        if (kind == RowKind.Array)
+            ArrayElement.PackStart(packed, count, next: 7);
         for (int index = 0; index < count; index++)
         {
             // Stress the spooler's merge sort: a few names exceed its buffers, and all have the same prefix.
@@ -125,6 +131,8 @@ public sealed class RdbSpoolerTests
             byte[] name = Encoding.ASCII.GetBytes($"a-common-prefix-{random.Below(1_000)}-{index}{padding}");
             if (kind == RowKind.Stream)
                 AddEntry(stream, new StreamId((ulong)index, 1), name);
+            else if (kind == RowKind.Array)
+                ArrayElement.Pack(packed, (ulong)(index * index), name);
             else
                 elements.Add(name, kind == RowKind.Hash ? name : [], kind == RowKind.SortedSet ? random.Below(9) : 0);
             if (random.Chance(0.02))
@@ -135,7 +143,7 @@ public sealed class RdbSpoolerTests
             stream.TryAddGroup("group"u8, StreamGroup.Create(new StreamId(7, 1), 8)).ShouldBeTrue();
             stream.Pack(packed, new StreamId(count, 0), StreamId.Zero, count + 5);
         }
-        else
+        else if (kind != RowKind.Array)
         {
             elements.Pack(packed);
         }

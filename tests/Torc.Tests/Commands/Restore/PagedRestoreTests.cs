@@ -30,14 +30,14 @@ public sealed class PagedRestoreTests
 {
     private const int Elements = 300;
 
-    private static readonly string[] Keys = ["hash", "set", "sorted", "list", "stream", "series"];
+    private static readonly string[] Keys = ["hash", "set", "sorted", "list", "stream", "series", "array"];
 
     private static readonly string[] CheckCommands =
     [
         "HGET hash field7", "HSET hash new value", "HLEN hash", "PEXPIRETIME hash", "SISMEMBER set member9",
         "SREM set member9", "SCARD set", "ZSCORE sorted member7", "ZRANGE sorted 0 -1 WITHSCORES", "LRANGE list 0 -1",
         "XADD stream 999-1 a 1", "XRANGE stream - +", "XPENDING stream group", "TS.RANGE series - +",
-        "HPEXPIRETIME hash FIELDS 2 field7 field299",
+        "HPEXPIRETIME hash FIELDS 2 field7 field299", "ARSCAN array 0 99999", "ARINSERT array next",
     ];
 
     public static TheoryData<string> Defects => [.. TreeDefects.All.Keys];
@@ -189,6 +189,9 @@ public sealed class PagedRestoreTests
         SavedValue withTtls = ValuesOf(source, flatBytesMax: 1 << 20).Single(value => value.Head.Kind == RowKind.Hash);
         target.Load(withTtls, isLong: true).ShouldContain("field TTLs requires cluster level 10");
         source.Do([.. Enumerable.Range(0, Elements).Select(static at => $"HPERSIST hash FIELDS 1 field{at}")]);
+        SavedValue array = ValuesOf(source, flatBytesMax: 1 << 20).Single(value => value.Head.Kind == RowKind.Array);
+        target.Load(array, isLong: true).ShouldContain("an array requires cluster level 10");
+        source.Do("DEL array");
 
         foreach (SavedValue value in ValuesOf(source, flatBytesMax: 1 << 20))
         {
@@ -427,6 +430,7 @@ public sealed class PagedRestoreTests
                 $"RPUSH list the-element{at}", $"HPEXPIREAT hash {1_950_000_000_000 + (at % 7)} FIELDS 1 field{at / 2}",
                 $"ZADD sorted {at % 17} member{at}", $"XADD stream {at / 10}-{at + 1} text value{at}",
                 $"TS.ADD series {(at * 1_000) + random.Below(999)} {random.Below(int.MaxValue)}.{random.Below(99_999)}",
+                at % 2 == 0 ? $"ARINSERT array value{at}" : $"ARSET array {at * 9} value{at}",
             ];
             cluster.Do([.. commands.Where(command => keys is [] || keys.Contains(command.Split(' ')[1]))]);
         }

@@ -21,6 +21,7 @@ public sealed class RestoreCommandTests
         "XADD stream 1-1 a 1", "XADD stream 2-1 a 2", "XADD stream 3-1 b 3 c 4", "XGROUP CREATE stream one 0",
         "XGROUP CREATE stream two $", "XREADGROUP GROUP one reader COUNT 2 STREAMS stream >",
         "XDEL stream 2-1", "JSON.SET json $ {\"a\":[1,2.5,\"x\"]}", "FT.SUGADD words Torc 1 PAYLOAD p", "FT.SUGADD words torch 2",
+        "ARINSERT array a b", "ARSET array 70000 c",
     ];
 
     /// <summary>Commands that read each of the keys above in full, followed by commands that modify them.</summary>
@@ -31,6 +32,7 @@ public sealed class RestoreCommandTests
         "XREVRANGE stream + -", "JSON.GET json", "FT.SUGGET words to WITHSCORES WITHPAYLOADS", "LSET list 1 x",
         "SREM set b", "ZINCRBY sorted 1 a", "HDEL hash a", "HPERSIST fields FIELDS 1 a",
         "XADD stream 9-9 a 1", "XAUTOCLAIM stream one other 0 0", "XTRIM stream MAXLEN 1", "JSON.ARRAPPEND json $.a 1", "FT.SUGDEL words torch",
+        "ARSCAN array 0 99999", "ARINSERT array d",
     ];
 
     [Fact]

@@ -127,7 +127,7 @@ public sealed class KeyEventTests
     [Theory]
     [InlineData("", "")]
     [InlineData("KEA", "AKE")]
-    [InlineData("g$lshzxetd", "A")]
+    [InlineData("g$lshzxetda", "A")]
     [InlineData("Ex", "xE")]
     [InlineData("KE$n", "$nKE")]
     public void Notification_flags_are_listed_in_the_same_order_as_in_Redis(string given, string shown)

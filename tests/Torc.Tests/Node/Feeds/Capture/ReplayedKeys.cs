@@ -73,6 +73,11 @@ internal sealed class ReplayedKeys
         "set" => [.. client.Call("SMEMBERS", key).Items.Select(static member => (member.Text, ""))],
         "zset" => FeedClient.Pairs(client.Call("ZRANGE", key, "0", "-1", "WITHSCORES")),
         "list" => Numbered(client.Call("LRANGE", key, "0", "-1").Items.Select(FeedClient.Text)),
+        "array" =>
+        [
+            ("next", client.Run($"ARNEXT {key}")),
+            .. client.Call("ARSCAN", key, "0", $"{long.MaxValue}").Items.SelectMany(FeedClient.Pairs),
+        ],
         "stream" =>
         [
             .. client.Call("XRANGE", key, "-", "+").Items.SelectMany(static entry =>
