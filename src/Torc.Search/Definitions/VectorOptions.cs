@@ -49,6 +49,9 @@ public sealed record VectorOptions(
         _ => 1,
     };
 
+    /// <summary>The COMPRESSION that the schema declares. FT.INFO reports it, but it has no effect.</summary>
+    internal string? CompressionName { get; private init; }
+
     internal string AlgorithmName => NameOf(Algorithm);
 
     internal static VectorOptions Read(ArgumentReader arguments)
@@ -120,11 +123,13 @@ public sealed record VectorOptions(
 
         // The remaining options trade accuracy for memory in Redis. Torc keeps the vectors uncompressed.
         if (arguments.Take("COMPRESSION"))
-            arguments.ReadEnum<Compression>("COMPRESSION");
-        else if (arguments.Take("TRAINING_THRESHOLD") || arguments.Take("REDUCE"))
-            arguments.Integer("its value", 1, int.MaxValue);
-        else
+        {
+            string name = arguments.ReadEnum<Compression>("COMPRESSION").ToString();
+            return this with { CompressionName = name.Replace("Lvq", "LVQ", StringComparison.Ordinal) };
+        }
+        if (!arguments.Take("TRAINING_THRESHOLD") && !arguments.Take("REDUCE"))
             return null;
+        arguments.Integer("its value", 1, int.MaxValue);
         return this;
     }
 

@@ -150,7 +150,7 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
         {
             attribute.Add("graph_max_degree", 2 * vamana.NeighborsMax);
             attribute.Add("construction_window_size", vamana.EfConstruction);
-            attribute.Add("compression", "NO_COMPRESSION");
+            attribute.Add("compression", vamana.CompressionName ?? "NO_COMPRESSION");
         }
         return attribute;
     }

@@ -22,6 +22,8 @@ QUERY = dict(text="the light sailing", text_field_name="about", vector=[1.0, 0.0
 def create(storage, algorithm, metric):
     name = f"boats-{storage}-{algorithm}"
     vector = {"dims": 2, "algorithm": algorithm, "distance_metric": metric, "datatype": "float32"}
+    if algorithm == "svs-vamana":
+        vector["compression"] = "LVQ8"  # RedisVL cannot reopen an index whose FT.INFO says NO_COMPRESSION
     fields = [{"name": "name", "type": "tag"}, {"name": "about", "type": "text"}, {"name": "kind", "type": "tag"},
               {"name": "price", "type": "numeric"}, {"name": "embedding", "type": "vector", "attrs": vector}]
     schema = {"index": {"name": name, "prefix": name, "storage_type": storage}, "fields": fields}
