@@ -103,7 +103,7 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
     /// equal weights in the order of a hash table, and a search with ANY takes the first matches that it finds. Top-k
     /// counters decay at random, Redis compresses a t-digest when it is read, and it compacts large cuckoo filters.
     /// </summary>
-    private static bool DependsOnLayout(PreparedWrite write) => write.Name switch
+    internal static bool DependsOnLayout(PreparedWrite write) => write.Name switch
     {
         "xadd" or "xtrim" => write.HasArgument("ACKED", StreamOptionsMax)
             && (write.HasArgument("MAXLEN", StreamOptionsMax) || write.HasArgument("MINID", StreamOptionsMax)),

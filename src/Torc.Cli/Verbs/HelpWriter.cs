@@ -85,6 +85,7 @@ internal sealed class HelpWriter : SynchronousCommandLineAction
         ["conflicts"] = ConflictsCommand.Examples,
         ["backup"] = BackupCommand.Examples,
         ["restore"] = RestoreCommand.Examples,
+        ["check"] = CheckCommand.Examples,
         ["import"] = ImportCommand.Examples,
         ["export"] = ExportCommand.Examples,
         ["inspect"] = InspectCommand.Examples,

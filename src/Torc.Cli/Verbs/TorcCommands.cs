@@ -82,6 +82,7 @@ public static class TorcCommands
             RepairCommand.Make(),
             AutoscaleCommand.Make(),
             RestoreCommand.Make(),
+            CheckCommand.Make(),
             ImportCommand.Make(),
             ExportCommand.Make(),
             InspectCommand.Make(),

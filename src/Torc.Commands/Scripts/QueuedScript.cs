@@ -13,7 +13,7 @@ internal sealed class QueuedScript(TransactionExecutor commands, Request call, S
     /// <summary>
     /// Limits the script's time slices, because inside MULTI it does not yield to other clients between them.
     /// </summary>
-    private const int SlicesMax = 100;
+    public const int SlicesMax = 100;
 
     /// <summary>
     /// The limit on interpreter steps for a script that calls commands so often that the interpreter never pauses by

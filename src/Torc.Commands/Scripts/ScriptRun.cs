@@ -30,7 +30,7 @@ internal sealed class ScriptRun : IDisposable
     /// The script yields after this many commands or row bytes (about 1 ms), because interpreter steps do not reflect
     /// the cost of commands.
     /// </summary>
-    private const int CallsInSlice = 500, BytesInSlice = 256 << 10;
+    public const int CallsInSlice = 500, BytesInSlice = 256 << 10;
 
     /// <summary>
     /// The higher command limit for a script that runs within one turn of a shard, that is, under the shard's lock.
@@ -264,7 +264,7 @@ internal sealed class ScriptRun : IDisposable
     }
 
     /// <summary>Redis lets scripts run every command on data, including FT.SEARCH, SWAPDB and MIGRATE.</summary>
-    private static bool IsRefusedOnlyByTorc(CommandSpec spec) =>
+    public static bool IsRefusedOnlyByTorc(CommandSpec spec) =>
         spec.Has(CommandFlags.NoScript) && spec.Has(CommandFlags.Write | CommandFlags.ReadOnly)
         && !spec.Has(CommandFlags.Internal) && spec.Group != "scripting";
 

@@ -62,6 +62,7 @@ public sealed partial class FrozenNamesTests(ServingNode node) : IClassFixture<S
             .. FieldsOfModel("/v1/status", "ClusterStatus"),
             .. FieldsOfModel("/v1/ring", "RingStatus"),
             .. FieldsOfModel("torc bench", "BenchResult"),
+            .. FieldsOfModel("torc check", "CheckReport"),
             .. FieldsOfValue("/v1/watch ", change.RootElement),
         ]);
     }

@@ -103,10 +103,13 @@ internal sealed class RedisSource : IImportSource
     {
         const int replyLimitMs = 60_000;
         var limits = new RespReplyLimits { BulkBytesMax = 1 << 30, ReplyBytesMax = 4L << 30 };
-        NodeConnection connection = NodeConnection.OpenRedisPort(AddressOf(primarySlots), _access, limits);
+        NodeConnection connection = Open(primarySlots, limits);
         connection.RaiseReplyTimeout(replyLimitMs);
         return new SocketChannel(connection.Socket);
     }
+
+    internal NodeConnection Open(PrimarySlots primarySlots, RespReplyLimits limits) =>
+        NodeConnection.OpenRedisPort(AddressOf(primarySlots), _access, limits);
 
     internal SourcePosition PositionOf(PrimarySlots primarySlots)
     {

@@ -47,7 +47,7 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     /// <summary>The maximum size of a record header.</summary>
     private const int HeaderBytes = 40;
 
-    private const int KeyBytesMax = ushort.MaxValue - ChunkOwner.KeyOffset;
+    public const int KeyBytesMax = ushort.MaxValue - ChunkOwner.KeyOffset;
 
     private PendingIo? _sweep, _lastCheckpoint;
     private long _sweepMicros;

@@ -1,0 +1,267 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Torc.Cli.Checking;
+using Torc.Cli.Migration;
+using Torc.Commands;
+using Torc.Core.Rows;
+using Torc.Platform.Settings;
+using Torc.Protocols.Resp;
+using Torc.Tests.Architecture;
+
+namespace Torc.Tests.Cli.Checking;
+
+/// <summary>Plants documented differences in recordings, and expects the check to find them and nothing else.</summary>
+public sealed class TrafficCheckTests : IDisposable
+{
+    private const string Index = "FT.CREATE i SCHEMA t TEXT n NUMERIC;";
+
+    private readonly TrialNode _node = new();
+    private readonly DataSummary _data = new();
+
+    public void Dispose() => _node.Dispose();
+
+    [Fact]
+    public void Missing_commands_and_options_are_found()
+    {
+        (string Traffic, string Expected)[] cases =
+        [
+            ("GRAPH.QUERY g x", "missing-command GRAPH.QUERY"),
+            ("EVAL return 0; lua GRAPH.QUERY g x", "missing-command GRAPH.QUERY"),
+            ("CLIENT IMPORT-SOURCE on", "missing-command CLIENT IMPORT-SOURCE"),
+            ("FT.DICTADD d w", "missing-command FT.DICTADD"),
+            ("BF.DEBUG b", "missing-command BF.DEBUG"),
+            ("CLUSTER RESET", "administration CLUSTER RESET"),
+            ("SET k v NOSUCHOPTION", "refused-command SET"),
+            ("INCRBYFLOAT f 0x1p3", "refused-command INCRBYFLOAT"),
+            ("ZRANGEBYSCORE z 0x1 0x2", "refused-command ZRANGEBYSCORE"),
+            ("MOVE k 16", "refused-command MOVE"),
+            ("SWAPDB 0 16", "refused-command SWAPDB"),
+            ("EVAL return( 0", "refused-command EVAL"),
+            ("JSON.SET j $ 1 FORMAT JSON", "refused-command JSON.SET"),
+            ("JSON.SET j $ [1]; JSON.GET j $[?(@==[1])]", "refused-command JSON.GET"),
+            ("JSON.GET absent $[?(@==[1])]", "refused-command JSON.GET"),
+            ("FT.CREATE g SCHEMA s GEOSHAPE", "refused-command FT.CREATE"),
+            ("FT.CREATE g TEMPORARY 10 SCHEMA s TEXT", "refused-command FT.CREATE"),
+            ("FT.CREATE g LANGUAGE tamil SCHEMA s TEXT", "refused-command FT.CREATE"),
+            (Index + "FT.SEARCH i w SCORER HAMMING DIALECT 2", "refused-command FT.SEARCH"),
+            (Index + "FT.AGGREGATE i * APPLY matched_terms() AS m DIALECT 2", "refused-command FT.AGGREGATE"),
+            (Index + "FT.AGGREGATE i * GROUPBY 0 REDUCE COLLECT 0 DIALECT 2", "refused-command FT.AGGREGATE"),
+            (Index + "FT.AGGREGATE i * FORMAT EXPAND DIALECT 3", "refused-command FT.AGGREGATE"),
+            (Index + "FT.SEARCH i w", "setting search-default-dialect"),
+            ("TS.RANGE absent - + AGGREGATION countNaN 10", "refused-command TS.RANGE"),
+            ("BF.RESERVE b 0.01 100 NONSCAL", "refused-command BF.RESERVE"),
+            ("SET s a; BITCOUNT s 0", "setting BITCOUNT"),
+            ("HEXPIRE h 10 XX GT FIELDS 1 f", "setting HEXPIRE"),
+            ("EVAL return 0; lua FT.SEARCH none w DIALECT 2", "refused-in-transaction FT.SEARCH in a script"),
+            ("EVAL return 0; lua FT.DROPINDEX none", "refused-in-transaction FT.DROPINDEX in a script"),
+            ("EVAL return 0; lua TS.MGET FILTER a=b", "refused-in-transaction TS.MGET in a script"),
+            ("EVAL return 0; lua SWAPDB 0 1", "refused-in-transaction SWAPDB in a script"),
+            ("EVAL return 0; lua MIGRATE h 1 k 0 1", "refused-in-transaction MIGRATE in a script"),
+            ("MULTI; MIGRATE h 1 k 0 1; EXEC", "refused-in-transaction MIGRATE in MULTI"),
+            ("CLIENT TRACKING on NOLOOP", "slow-tracking CLIENT TRACKING"),
+        ];
+
+        Mismatches(cases).ShouldBeEmpty();
+        Problems(["1.0 [16 127.0.0.1:1] \"get\" \"k\""]).ShouldBe("database database 16");
+    }
+
+    [Fact]
+    public void Commands_that_exceed_a_limit_by_themselves_are_found()
+    {
+        string pattern = $"*{new string('a', 16_385)}*", nested = new string('[', 129) + new string(']', 129);
+        (string Traffic, string Expected)[] cases =
+        [
+            ($"KEYS {pattern}", "refused-command KEYS"),
+            ($"PSUBSCRIBE {pattern}", "refused-command PSUBSCRIBE"),
+            ("SADD s a; SRANDMEMBER s -1048577", "refused-command SRANDMEMBER"),
+            ($"SET a {new string('a', 5000)}; SET b {new string('b', 5000)}; LCS a b", "refused-command LCS"),
+            ($"JSON.SET j $ {nested}", "refused-command JSON.SET"),
+            ($"JSON.SET j $ 1; JSON.GET j $.{new string('a', 5000)}", "refused-command JSON.GET"),
+            ($"TS.CREATE t LABELS a {new string('a', 17_000)}", "refused-command TS.CREATE"),
+            ("BF.RESERVE b 0.0001 1000000000", "refused-command BF.RESERVE"),
+            ($"FT.SUGADD s {new string('a', 1025)} 1", "refused-command FT.SUGADD"),
+            (Index + $"FT.SEARCH i {new string('(', 65)}w{new string(')', 65)} DIALECT 2", "refused-command FT.SEARCH"),
+            ($"CLIENT TRACKING on BCAST{Repeat(10_001, " PREFIX p#:")}", "refused-command CLIENT TRACKING"),
+            ($"SET {new string('k', 16 << 20)} v", "refused-command SET"),
+            ($"RPUSH l{Repeat(RespLimits.Default.ArgumentsMax, " a")}", "over-limit RPUSH arguments"),
+            ($"WATCH{Repeat(Capabilities.TransactionKeysMax, " k#")}", "over-limit keys of a transaction"),
+            ($"MULTI; EXISTS{Repeat(Capabilities.TransactionKeysMax / 2, " k#")}; GET k; "
+                + $"EXISTS{Repeat(Capabilities.TransactionKeysMax / 2, " l#")}; EXEC",
+                "over-limit keys of a transaction"),
+            ($"MULTI; EVAL return 0{Repeat(Capabilities.QueuedScriptCallsMax + 1, "; lua PING")}; EXEC",
+                "over-limit script in MULTI"),
+        ];
+
+        Mismatches(cases).ShouldBeEmpty();
+        Problems(["1.0 [0 c] \"eval\" \"return\" \"0\"", "6.1 [0 lua] \"ping\""]).ShouldBe("near-limit script time");
+    }
+
+    [Fact]
+    public void Only_the_value_of_a_plain_SET_may_exceed_a_record()
+    {
+        string value = new('v', SizeCheck.RecordBytesMax + 1);
+
+        Mismatches(
+        [
+            ($"SET k {value}", ""),
+            ($"SET {new string('k', 70_000)} {value}", "over-limit SET key name"),
+            ($"MULTI; SET k {value}; EXEC", "over-limit SET argument"),
+            ($"HSET k f {value}", "over-limit HSET argument"),
+        ]).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void Commands_that_are_too_large_for_the_values_of_the_source_are_found()
+    {
+        _data.Remember(new KeyName(0, [.. "text"u8]), RowKind.String, 65 << 20);
+        _data.Remember(new KeyName(0, [.. "{a}set"u8]), RowKind.Set, 65 << 20);
+        _data.Remember(new KeyName(0, [.. "series"u8]), RowKind.Series, 65 << 20);
+        _data.Add(new KeyName(0, new byte[100]), RowKind.String, 200, weight: 1_000_000);
+
+        Mismatches(
+        [
+            ("GET text; SET text v; BITOP NOT to text; SMEMBERS {a}set; SUNION {a}set; DUMP {a}set", ""),
+            ("RENAME {a}set {a}new; MULTI; SUNIONSTORE {a}set small; EXEC", ""),
+            ("GETDEL text", "over-limit GETDEL value"),
+            ("GETEX text", "over-limit GETEX value"),
+            ("SET text v GET", "over-limit SET value"),
+            ("MGET a text", "over-limit MGET value"),
+            ("LCS text text", "over-limit LCS value"),
+            ("MULTI; BITOP NOT to text; EXEC", "over-limit BITOP value"),
+            ("EVAL return 0; lua SUNION {a}set", "near-limit SUNION value"),
+            ("MULTI; DUMP {a}set; EXEC", "near-limit DUMP value"),
+            ("DUMP series", "near-limit DUMP value"),
+            ("SORT {a}set BY w* STORE to", "near-limit SORT value"),
+            ("MULTI; SMEMBERS {a}set; EXEC", "near-limit SMEMBERS reply"),
+            ("RENAME {a}set other", "slow-rename RENAME"),
+            ("KEYS *", "near-limit KEYS"),
+        ]).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_busy_queue_needs_a_hash_tag() => Mismatches(
+    [
+        (Repeat(60, "EVALSHA a 0; lua HSET q:mail:# f v; lua LPUSH q:mail:wait #;"), "hash-tag \"q:mail:\""),
+        (Repeat(60, "MULTI; SADD queues mail; LPUSH queue:mail #; EXEC;"), "hash-tag \"queues\""),
+        (Repeat(60, "EVALSHA a 1 unused; lua HSET {q}:# f v; lua LPUSH {q}:wait #;"), ""),
+        (Repeat(60, "MULTI; SET user:# v; SET mail:# v; EXEC;"), ""),
+        (Repeat(60, "MULTI; GET a; GET b; EXEC;"), ""),
+    ]).ShouldBeEmpty();
+
+    [Fact]
+    public void Errors_that_depend_on_the_data_are_no_alarm() => Problems(Lines(
+        "SET s text; LPUSH s a; INCR s; INCRBYFLOAT s 1; RENAME absent b; LSET absent 0 a; "
+        + "XREADGROUP GROUP g c BLOCK 0 STREAMS absent >; XGROUP CREATE absent g $; "
+        + "XINFO STREAM absent; BLPOP absent 0; EVALSHA abc 0; FCALL f 0; "
+        + "JSON.SET absent $.a 1; JSON.ARRAPPEND absent $ 1; TS.GET absent; BF.INFO absent; FT.INFO absent; "
+        + "FT.SEARCH absent w DIALECT 2; FT.ALIASDEL absent; FT.CURSOR READ absent 1; FT.DROPINDEX absent; "
+        + $"{Index}{Index} GEOSEARCH absent FROMMEMBER m BYRADIUS 1 km; ZADD z 0x10 m; CLIENT TRACKING on REDIRECT 99; "
+        + "SUBSCRIBE c; WAIT 5 0; SHUTDOWN; MULTI; SELECT 1; PING; EXEC")).ShouldBe("");
+
+    [Fact]
+    public void Every_command_that_the_manual_says_behaves_differently_gets_a_note()
+    {
+        string table = Repository.Read("docs/start/coming-from-redis.md")
+            .Split("## Commands that behave differently")[1].Split("\n## ")[0];
+        string[] names = [.. table.Split('\n').Where(static row => row.StartsWith("| `", StringComparison.Ordinal))
+            .SelectMany(static row => Regex.Matches(row.Split('|')[1], "`(.+?)`"))
+            .Select(static name => name.Groups[1].Value)];
+
+        names.Length.ShouldBeGreaterThan(20);
+        foreach (string name in names)
+            Notes(name).ShouldBe([name]);
+    }
+
+    [Fact]
+    public void Options_and_patterns_that_behave_differently_get_a_note()
+    {
+        Notes("RESTORE k 0 x IDLETIME 5").ShouldBe(["RESTORE"]);
+        Notes("BGSAVE; BGREWRITEAOF; SCRIPT FLUSH").ShouldBe(["BGREWRITEAOF", "BGSAVE", "SCRIPT FLUSH"]);
+        Notes("SCRIPT DEBUG yes").ShouldBe(["SCRIPT DEBUG"]);
+        Notes("SCRIPT LOAD --allow-oom").ShouldBe(["allow-oom"]);
+        Notes(Index + "TS.CREATE t").ShouldBe(["search-flush-drops-indexes", "ts-duplicate-policy"]);
+        Notes("SORT l BY w* ALPHA STORE to").ShouldBe(["SORT"]);
+        Notes(Repeat(8, "SET k# v;")).ShouldBe(["SET pipeline"]);
+        Notes(Repeat(7, "SET k# v;") + Repeat(8, "INCR n;")).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void Errors_show_options_but_no_values()
+    {
+        Finding[] findings = Check(Lines(
+            $"{Index} FT.SEARCH i @t:(hunter2 DIALECT 2; FT.AGGREGATE i * APPLY hunter2(1) AS a; JSON.SET j $ 1;"
+            + "JSON.GET j $[?(@==['hunter2'])]; EVAL x='a'hunter2( 0; TS.CREATE t hunter2;"
+            + "FT.CREATE g SCHEMA s GEOSHAPE"));
+
+        findings.Count(static finding => finding.Rule == Rules.RefusedCommand).ShouldBe(6);
+        findings.ShouldAllBe(static finding => !finding.Message.Contains("hunter"));
+        findings.ShouldContain(static finding => finding.Message.Contains("GEOSHAPE"));
+    }
+
+    [Fact]
+    public void A_recording_is_grouped_into_what_the_source_ran_without_interruption()
+    {
+        var findings = new Findings();
+        RecordedRequest[] requests = [.. new MonitorReader("log", findings).Read(
+        [
+            "OK",
+            "1.1 [0 [::1]:5] \"multi\"",
+            "+1.2 [0 unix:/run/redis.sock] \"set\" \"a\\x00\\\"] \" \"\"  ",
+            "",
+            "1.3 [0 [::1]:5] \"evalsha\" \"abc\" \"0\"",
+            "1.4 [0 lua] \"get\" \"a\"",
+            "1.5 [2 [::1]:5] \"select\" \"2\"",
+            "1.6 [2 [::1]:5] \"exec\"",
+            "1.7 [2 [::1]:5] \"get\" \"b\"",
+            "1.8 [2 [::1]:5] \"set\" \"b\" \"cut of",
+        ])];
+
+        requests
+            .Select(static request => $"{request.IsMulti} {string.Join(',', request.WithCalls.Select(c => c.Name))}")
+            .ShouldBe(["False set", "True evalsha,get,select", "False get"]);
+        requests[0].Keys.ShouldBe([new KeyName(0, [.. "a\0\"] "u8])]);
+        requests[2].Keys[0].Database.ShouldBe(2);
+        findings.Sorted.ShouldHaveSingleItem().Examples.ShouldBe(["log line 10"]);
+    }
+
+    [Fact]
+    public void Another_kind_of_file_is_refused_without_showing_it() =>
+        Should.Throw<SettingException>(() => Check(["SET key hunter2"])).Message.ShouldNotContain("hunter2");
+
+    /// <summary>Repeats a text, with its number in place of <c>#</c>.</summary>
+    private static string Repeat(int count, string text) => string.Concat(Enumerable.Range(0, count)
+        .Select(number => text.Replace("#", number.ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal)));
+
+    /// <summary>Formats commands, separated by semicolons, as MONITOR does. A script's own begin with "lua".</summary>
+    private static IEnumerable<string> Lines(string traffic) => traffic
+        .Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+        .Select(static command => command.Split(' ') switch
+        {
+            ["lua", .. var words] => $"1.0 [0 lua] \"{string.Join("\" \"", words)}\"",
+            var words => $"1.0 [0 127.0.0.1:1] \"{string.Join("\" \"", words)}\"",
+        });
+
+    private string[] Mismatches((string Traffic, string Expected)[] cases) =>
+    [
+        .. cases.Select(plant => (plant.Traffic, plant.Expected, Found: Problems(Lines(plant.Traffic))))
+            .Where(static plant => plant.Found != plant.Expected)
+            .Select(static plant => $"{plant.Traffic[..Math.Min(plant.Traffic.Length, 90)]} gives '{plant.Found}'"),
+    ];
+
+    private string Problems(IEnumerable<string> lines) => string.Join(", ", Check(lines)
+        .Where(static finding => finding.Rule.Severity != Severity.Note)
+        .Select(static finding => $"{finding.Rule.Id} {finding.Subject}"));
+
+    private string[] Notes(string traffic) => [.. Check(Lines(traffic))
+        .Where(static finding => finding.Rule.Severity == Severity.Note).Select(static finding => finding.Subject)];
+
+    private Finding[] Check(IEnumerable<string> lines)
+    {
+        _node.Call("FLUSHALL").IsError.ShouldBeFalse();
+        var findings = new Findings();
+        var check = new TrafficCheck(_node, _data, findings);
+        foreach (RecordedRequest request in new MonitorReader("log", findings).Read(lines))
+            check.Examine(request);
+        return [.. findings.Sorted];
+    }
+}
