@@ -24,7 +24,8 @@ internal static class CommandFields
         "append", "setrange", "setbit", "bitfield", "lpop", "rpop", "lrem", "ltrim", "zpopmin", "zpopmax",
         "zremrangebylex", "zremrangebyrank", "zremrangebyscore", "json.arrappend", "json.arrinsert", "json.arrpop",
         "json.arrtrim", "json.clear", "json.del", "json.forget", "json.merge", "json.numincrby", "json.nummultby",
-        "json.set", "json.strappend", "json.toggle", "bf.add", "bf.madd", "bf.insert", "ts.del",
+        "json.set", "json.strappend", "json.toggle", "bf.add", "bf.madd", "bf.insert", "ts.del", "ardelrange",
+        "arring",
     ];
 
     private static readonly FrozenSet<string> StreamWrites =
