@@ -1,6 +1,7 @@
 using Torc.Commands.Arrays;
 using Torc.Commands.Json.Fragments;
 using Torc.Commands.Sketches;
+using Torc.Commands.Suggestions;
 using Torc.Commands.Types;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Chunks;
@@ -131,6 +132,7 @@ internal sealed class AuditJob : ShardJob
                 RowKind.Stream => new StreamAudit(row),
                 RowKind.JsonFragments => new FragmentAudit(row.Count),
                 RowKind.Series => new SeriesAudit(row.Count),
+                RowKind.Suggestions => new SuggestionAudit(),
                 _ when DataTypes.Find(row.Kind) is SketchType sketch => new SketchAudit(sketch),
                 _ => new OrderAudit(row.Kind, row.Header, Roots),
             };

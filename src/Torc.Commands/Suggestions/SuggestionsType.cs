@@ -1,6 +1,8 @@
 using Torc.Commands.Dumps;
 using Torc.Commands.Types;
+using Torc.Core.Maps;
 using Torc.Core.Rows;
+using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.Suggestions;
 
@@ -12,8 +14,12 @@ internal sealed class SuggestionsType() : ModuleType(RowKind.Suggestions, "triet
 {
     private const int DumpVersion = 1;
 
-    public override bool IsValid(ReadOnlyMemory<byte> value) =>
-        base.IsValid(value) && AreSuggestions(new ElementReader(Kind, value.Span, 0));
+    public override bool IsValid(ReadOnlyMemory<byte> value) => base.IsValid(value)
+        && new SuggestionAudit().TryAccept(value[new ElementReader(Kind, value.Span, 0).NextOffset..], isSide: false);
+
+    public override bool CheckClusterLevelOfHeader(Request request, ReadOnlySpan<byte> header, ByteWriter reply) =>
+        Redis8Options.CheckClusterLevel(
+            request, "restoring a paged autocomplete dictionary", reply, ClusterLevel.PagedSuggestions);
 
     protected override bool KnowsVersion(int version) => version == DumpVersion;
 
@@ -49,18 +55,5 @@ internal sealed class SuggestionsType() : ModuleType(RowKind.Suggestions, "triet
         foreach (byte[] entry in entries)
             ElementWriter.WriteBytes(value, entry);
         return entries.Count > 0;
-    }
-
-    private static bool AreSuggestions(ElementReader entries)
-    {
-        for (Suggestion before = default; entries.MoveNext(); before = new Suggestion(entries.Name))
-        {
-            var entry = new Suggestion(entries.Name);
-            bool isEntry = Suggestion.IsText(entry.Text) && float.IsFinite(entry.Score)
-                && entries.Name.SequenceEqual(Suggestion.Pack(entry.Text, entry.Score, entry.Payload));
-            if (!isEntry || before.CompareTo(entry.Folded, entry.Text) >= 0)
-                return false;
-        }
-        return true;
     }
 }

@@ -72,7 +72,8 @@ public sealed class PagedRestoreTests
     [InlineData("CMS.INITBYDIM key 500 3", "CMS.INCRBY key item# #")]
     [InlineData("TOPK.RESERVE key 50 100 3 0.9", "TOPK.INCRBY key item# #")]
     [InlineData("TDIGEST.CREATE key", "TDIGEST.ADD key #")]
-    public void A_paged_sketch_is_restored_if_its_shape_and_the_cluster_level_fit(string create, string add)
+    [InlineData("FT.SUGADD key first 1", "FT.SUGADD key word# # PAYLOAD p#")]
+    public void A_paged_module_value_is_restored_if_it_is_valid_and_the_level_fits(string create, string add)
     {
         LoopCluster source = Cluster(1), target = Cluster(3), old = Cluster(1, levelMax: 9);
         source.Do(create);
