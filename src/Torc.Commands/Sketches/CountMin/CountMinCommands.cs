@@ -96,6 +96,8 @@ internal static class CountMinCommands
         using var row = new BlockRow(context.Row);
         var head = CountMinHead.Read(row.Element(0));
         var estimates = new uint[(arguments.Count / 2) - 1];
+        if (!new StepBudget(estimates.Length).TrySpendOnHashes(arguments, head.Depth, context.Reply))
+            return;
         for (int pair = 0; pair < estimates.Length; pair++)
         {
             long increment = ArgumentText.Integer(arguments[3 + (2 * pair)]);
@@ -121,7 +123,10 @@ internal static class CountMinCommands
             return;
         using var row = new BlockRow(context.Row);
         var head = CountMinHead.Read(row.Element(0));
-        context.Reply.ArrayHeader(context.Arguments.Count - 2);
+        int items = context.Arguments.Count - 2;
+        if (!new StepBudget(items).TrySpendOnHashes(context.Arguments, head.Depth, context.Reply))
+            return;
+        context.Reply.ArrayHeader(items);
         for (int at = 2; at < context.Arguments.Count; at++)
             context.Reply.Integer(Visit(row, head, context.Arguments[at], increment: 0));
     }

@@ -16,28 +16,26 @@ internal static class CuckooCompaction
 
     /// <param name="row">The filter's blocks.</param>
     /// <param name="head">The filter's head, which is updated.</param>
-    /// <param name="budget">
-    /// If given, the compaction continues past a sub-filter that it cannot empty, for as long as the budget lasts.
-    /// </param>
-    public static void Run(scoped in BlockRow row, CuckooHead head, StepBudget? budget)
+    /// <param name="isThorough">Whether to continue past a sub-filter that cannot be emptied.</param>
+    public static void Run(scoped in BlockRow row, CuckooHead head, bool isThorough)
     {
+        var budget = new StepBudget(items: 0);
         List<SubFilter> subFilters = head.ListSubFilters();
         var slots = new byte[head.Bytes];
         row.CopyTo(0, slots);
         for (int at = subFilters.Count - 1; at > 0; at--)
         {
-            budget?.Spend((long)subFilters[at].Bytes * at);
-            bool isEmptied = TryEmpty(slots, subFilters, at);
+            bool isEmptied = TryEmpty(slots, subFilters, at, budget);
             if (isEmptied && at == head.SubFilterCount - 1)
                 head.SubFilterCount--;
-            if (budget?.IsExceeded ?? !isEmptied)
+            if (budget.IsExceeded || !(isEmptied || isThorough))
                 break;
         }
         head.Deletes = 0;
         row.Overwrite(0, slots);
     }
 
-    private static bool TryEmpty(byte[] slots, List<SubFilter> subFilters, int source)
+    private static bool TryEmpty(byte[] slots, List<SubFilter> subFilters, int source, StepBudget budget)
     {
         SubFilter from = subFilters[source];
         for (int slot = from.Offset; slot < from.End; slot++)
@@ -46,6 +44,7 @@ internal static class CuckooCompaction
             ulong hash = (ulong)((slot - from.Offset) / from.BucketSize);
             for (int at = 0; at < source && slots[slot] != 0; at++)
             {
+                budget.Spend(1);
                 if (!TryMove(slots, slot, subFilters[at], hash))
                     TryMove(slots, slot, subFilters[at], SubFilter.OtherHash(hash, slots[slot]));
             }

@@ -54,7 +54,7 @@ internal static class CuckooWrites
         if (!isRemoved)
             return;
         if (CuckooCompaction.IsDue(filter.Head))
-            CuckooCompaction.Run(row, filter.Head, budget: null);
+            CuckooCompaction.Run(row, filter.Head, isThorough: false);
         SketchAccess.Store(ref context, RowKind.Cuckoo, filter.Head, row);
     }
 
@@ -71,7 +71,7 @@ internal static class CuckooWrites
             return;
         }
         if (head.SubFilterCount > 1)
-            CuckooCompaction.Run(row, head, new StepBudget(items: 0));
+            CuckooCompaction.Run(row, head, isThorough: true);
         head.Deletes = 0;
         SketchAccess.Store(ref context, RowKind.Cuckoo, head, row);
         context.Reply.Ok();

@@ -44,6 +44,12 @@ internal sealed class TDigestHead(long compression) : SketchHead
     /// <summary>How many centroids can be added before the digest has to be compressed.</summary>
     public long Room => Math.Min(Capacity - 1 - Merged, UnmergedMax) - Unmerged;
 
+    /// <summary>
+    /// An upper bound for the stored size. Compressing leaves fewer centroids than the compression, and the extra byte
+    /// for each covers the lengths of the blocks and the head.
+    /// </summary>
+    public long StoredBytesMax => Math.Min(Capacity, compression + UnmergedMax) * (Centroid.Bytes + 1);
+
     public override bool IsWellFormed => compression is > 0 and <= int.MaxValue
         && Merged >= 0 && Unmerged is >= 0 and <= UnmergedMax && Merged <= Capacity - Unmerged
         && MergedWeight >= 0 && UnmergedWeight >= 0 && Weight >= 0;

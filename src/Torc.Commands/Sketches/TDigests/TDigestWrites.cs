@@ -25,7 +25,8 @@ internal static class TDigestWrites
             context.Reply.Error(ErrorPrefix + "key already exists");
         else if (arguments.Count == 4 && !arguments[2].Is("COMPRESSION"u8))
             context.Reply.Error(KeywordError);
-        else if (arguments.Count == 2 || TryCompression(arguments[3], context.Reply, out compression))
+        else if ((arguments.Count == 2 || TryCompression(arguments[3], context.Reply, out compression))
+            && FitsInOneWrite(context, new TDigestHead(compression).StoredBytesMax))
             StoreEmpty(ref context, compression);
     }
 
@@ -57,10 +58,23 @@ internal static class TDigestWrites
             return;
         using var row = new BlockRow(context.Row);
         var head = TDigestHead.Read(row.Element(0));
-        if (added.Length <= head.Room ? TryAppend(ref context, row, head, added) : TryRewrite(ref context, row, added))
+        if (added.Length > head.Room)
+            Rewrite(ref context, row, added);
+        else if (TryAppend(ref context, row, head, added))
             context.Reply.Ok();
         else
             context.Reply.Error(OverflowError);
+    }
+
+    /// <summary>Compressing rewrites a digest, so a larger one would eventually refuse all observations.</summary>
+    private static bool FitsInOneWrite(scoped in WriteContext context, long bytes)
+    {
+        if (bytes <= context.ValueBytesMax)
+            return true;
+        context.Reply.LimitError($"{ErrorPrefix}this compression can need {bytes} bytes, and one write is limited to "
+            + $"{context.ValueBytesMax}; raise segment-bytes, or use a lower COMPRESSION in TDIGEST.CREATE or "
+            + "TDIGEST.MERGE");
+        return false;
     }
 
     private static void StoreEmpty(ref WriteContext context, long compression)
@@ -96,12 +110,28 @@ internal static class TDigestWrites
         return true;
     }
 
-    private static bool TryRewrite(ref WriteContext context, scoped in BlockRow row, Centroid[] added)
+    private static void Rewrite(ref WriteContext context, scoped in BlockRow row, Centroid[] added)
     {
         var digest = TDigest.Read(row);
-        if (!Array.TrueForAll(added, digest.TryAdd))
-            return false;
+        var budget = new StepBudget(added.Length);
+        foreach (Centroid centroid in added)
+        {
+            // A restored digest may have centroids that never join, and then needs compressing for each observation.
+            if (digest.Head.Room <= 0)
+            {
+                if (!budget.Check(context.Reply))
+                    return;
+                budget.Spend(digest.Centroids.Count);
+            }
+            if (!digest.TryAdd(centroid))
+            {
+                context.Reply.Error(OverflowError);
+                return;
+            }
+        }
+        if (!FitsInOneWrite(context, digest.Head.Bytes))
+            return;
         digest.Pack(context.UpdateValue(RowKind.TDigest));
-        return true;
+        context.Reply.Ok();
     }
 }

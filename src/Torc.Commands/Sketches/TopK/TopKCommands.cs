@@ -87,6 +87,8 @@ internal static class TopKCommands
         using var results = new ByteWriter();
         var list = new HeavyKeeper(row);
         var budget = new StepBudget(items);
+        if (!budget.TrySpendOnHashes(arguments, list.Head.Depth, context.Reply))
+            return;
         SeededRandom random = RandomElements.CreateRandom(context.Request, context.Now, context.IsPaged);
         for (int at = 2; at < arguments.Count; at += step)
         {
@@ -119,6 +121,8 @@ internal static class TopKCommands
         using var results = new ByteWriter();
         var list = new HeavyKeeper(row);
         var budget = new StepBudget(arguments.Count - 2);
+        if (isCount && !budget.TrySpendOnHashes(arguments, list.Head.Depth, context.Reply))
+            return;
         for (int at = 2; at < arguments.Count; at++)
         {
             if (isCount)

@@ -165,6 +165,47 @@ public sealed class SketchModelTests
         _node.Call("CF.COUNT", "k", "0").ShouldBe(":0");
     }
 
+    [Theory]
+    [InlineData("CMS.INITBYDIM k 1 1024", "CMS.QUERY k #")]
+    [InlineData("CMS.INITBYDIM k 1 1024", "CMS.INCRBY k # 1")]
+    [InlineData("TOPK.RESERVE k 1 1 1024 0.9", "TOPK.ADD k #")]
+    [InlineData("TOPK.RESERVE k 1 1 1024 0.9", "TOPK.COUNT k #")]
+    public void A_long_item_is_not_hashed_a_thousand_times(string create, string use)
+    {
+        _node.Call(create.Split(' '));
+
+        Use(itemBytes: 10_000).ShouldStartWith("*1");
+        Use(itemBytes: 200_000).ShouldContain("too many steps");
+
+        string Use(int itemBytes) =>
+            _node.Call(use.Replace("#", new string('x', itemBytes), StringComparison.Ordinal).Split(' '));
+    }
+
+    [Fact]
+    public void A_t_digest_of_huge_values_has_finite_estimates()
+    {
+        _node.Call("TDIGEST.CREATE", "k");
+        _node.Call(["TDIGEST.ADD", "k", .. Enumerable.Repeat("1e308", 500), .. Enumerable.Repeat("-1e308", 500)]);
+
+        double.Parse(_node.Ask("TDIGEST.CDF", "k", "0").Items[0].Text, CultureInfo.InvariantCulture).ShouldBe(0.5, 0.1);
+        _node.Ask("TDIGEST.RANK", "k", "0").Items[0].Integer.ShouldBeInRange(400, 600);
+        double mean = double.Parse(_node.Ask("TDIGEST.TRIMMED_MEAN", "k", "0", "1").Text, CultureInfo.InvariantCulture);
+        (mean / 1e308).ShouldBe(0, 0.001);
+    }
+
+    [Fact]
+    public void A_compression_is_refused_if_the_digest_could_outgrow_one_write()
+    {
+        LoopNode node = new LoopCluster(1, storage: new StorageOptions { SegmentBytes = 1 << 18 })[0];
+        string[] add = ["TDIGEST.ADD", "k", .. Enumerable.Range(0, 3_000).Select(static value => $"{value}")];
+
+        node.Call("TDIGEST.CREATE", "k", "COMPRESSION", "100000").ShouldContain("raise segment-bytes");
+        node.Call("TDIGEST.CREATE", "k", "COMPRESSION", "1200").ShouldBe("+OK");
+
+        for (int round = 0; round < 10; round++)
+            node.CallAndWait(add).ShouldBe("+OK");
+    }
+
     private static string Text(double value) => value.ToString("R", CultureInfo.InvariantCulture);
 
     private static string RandomCommand(SeededRandom random)
