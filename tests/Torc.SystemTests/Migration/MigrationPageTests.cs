@@ -25,6 +25,7 @@ public sealed class MigrationPageTests
         using var application = new ScriptClient(["node", "node/migrating.js"]);
         terminal.Alias("7000", $"{server.Port}");
         redis.Text("EVAL", "for i = 1, 1000 do redis.call('set', 'key:' .. i, i, 'ex', 9000) end", "0");
+        terminal.Run("torc check redis://127.0.0.1:7000");
         terminal.Run("redis-cli -p 7000 --rdb dump.rdb");
         terminal.Verify(Page, "torc import dump.rdb");
         terminal.Verify(Page, "torc import dump.rdb --verify");
