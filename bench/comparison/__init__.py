@@ -10,6 +10,7 @@
     sites        round trips between data centers, for each deployment and kind of command
     applications the loads that applications send, on three nodes against Redis with replicas
     strings      GET and SET on one node in memory, against Redis and Garnet in the same run
+    vectors      recall and speed of similarity searches, against Redis
     paged        every type with more data than memory, against Kvrocks
     steady       loads whose data soon goes away: whether memory, disk and latency level off
     clusters     three nodes that can be killed and started again

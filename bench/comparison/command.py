@@ -11,7 +11,7 @@ from typing import Any
 
 from comparison import (
     backups, builds, caches, calibration, colds, contenders, contests, elements, giants, imports, joins, larges, loops,
-    machine, nodes, overload, report, scenarios, searches, sites, sizes, startups, statements, strings)
+    machine, nodes, overload, report, scenarios, searches, sites, sizes, startups, statements, strings, vectors)
 from comparison.applications import scenario as applications
 from comparison.deployed import feeds, scenario as deployed
 from comparison.growth import catalog as growth_catalog, scenario as growth
@@ -64,6 +64,7 @@ scenarios:
   growth      how the latency of each command grows with its value, against Redis 8.8; runs only if named
   cache       hit ratios beside redis-server's LRU and LFU, resident memory against maxmemory, and latencies beside eviction
   search      indexes on three nodes: look-ups beside MGET, the cost of a write, sums beside PostgreSQL's, latencies beside scans
+  vectors     recall and speed of VSIM and of FT.SEARCH KNN on one node in memory, against Redis 8.8
   sql         a join of a million rows with a thousand, grouped sums and a top ten on three nodes, beside PostgreSQL
 """
 EXAMPLES = """examples:
@@ -97,7 +98,9 @@ SCENARIOS_OF_OPTION = {
     **dict.fromkeys(("tags", "resume"), [scenarios.DEPLOYED]),
     "setting": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED, scenarios.PAGED, scenarios.FEED,
                 scenarios.STEADY, scenarios.GROWTH],
-    "redis_server": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED, scenarios.STEADY, scenarios.GROWTH],
+    "redis_server": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED, scenarios.STEADY, scenarios.GROWTH,
+                     scenarios.VECTORS],
+    **dict.fromkeys(("vectors", "dimensions"), [scenarios.VECTORS]),
     "warm_up": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.LOOPS, scenarios.DEPLOYED, scenarios.PAGED,
                 scenarios.FEED],
     **dict.fromkeys(("garnet_server", "release"), [scenarios.STRINGS])}
@@ -105,7 +108,7 @@ LOADS_OF_SCENARIO = {scenarios.APPLICATIONS: applications.LOADS, scenarios.DEPLO
                      scenarios.PAGED: paged_catalog.LOADS, scenarios.SITES: sites.LAYOUTS, scenarios.FEED: feeds.LOADS,
                      scenarios.STEADY: steady_catalog.LOADS, scenarios.GROWTH: growth_catalog.VALUES}
 WITH_OWN_LOADS = (scenarios.DEPLOYED, scenarios.PAGED, scenarios.SITES, scenarios.FEED, scenarios.STEADY,
-                  scenarios.GROWTH)
+                  scenarios.GROWTH, scenarios.VECTORS)
 WITH_OTHER_BUILD = (*builds.SETUPS, scenarios.FEED, scenarios.STEADY)
 ROUNDS = 5
 
@@ -138,6 +141,7 @@ def parse(arguments):
     larges.add_options(parser)
     backups.add_options(parser)
     caches.add_options(parser)
+    vectors.add_options(parser)
     parser.add_argument("--directory", default=tempfile.gettempdir(), metavar="PATH",
                         help="where data directories are made, each gone afterwards (default: the temporary directory)")
     parser.add_argument("--base-port", type=int, default=18600, help="ports from here on are used (default 18600)")
@@ -221,6 +225,8 @@ def run(options):
             hold_figures(name, lambda: sites.measure(settings, options.load), sites.print_figures, facts, quiet)
         elif name == scenarios.FEED:
             hold_figures(name, lambda: feeds.measure(options, settings), feeds.print_figures, facts, quiet)
+        elif name == scenarios.VECTORS:
+            hold_figures(name, lambda: vectors.measure(options, settings), vectors.print_figures, facts, quiet)
         elif name == scenarios.NODES:
             hold_figures(name, lambda: nodes.measure(settings), nodes.print_figures, facts, quiet)
         elif name == scenarios.CALIBRATION:

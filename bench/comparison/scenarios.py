@@ -179,7 +179,7 @@ SCENARIOS = {
 PROGRAMS = {"sites": [], "feed": [], "taming": ["redis-benchmark"],
             "search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"],
             "registers": ["etcd", "redis-benchmark"], "applications": [], "strings": [], "startup": [], "nodes": [],
-            "loops": [], "deployed": [], "paged": [], "overload": [], "steady": [], "growth": [],
+            "loops": [], "deployed": [], "paged": [], "overload": [], "steady": [], "growth": [], "vectors": [],
             "floor": ["redis-benchmark"], "cold": [], "join": [], "backup": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 LARGE = "large"
 SIZE = "size"
@@ -205,8 +205,9 @@ OVERLOAD = "overload"
 CALIBRATION = "calibration"
 STEADY = "steady"
 GROWTH = "growth"
+VECTORS = "vectors"
 DEFAULT_NAMES = (DEPLOYED, *SCENARIOS, APPLICATIONS, STRINGS, LOOPS, STARTUP, NODES, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD,
-                 CACHE, SEARCH, SQL, IMPORT, PAGED, OVERLOAD, CALIBRATION, SITES, FEED)
+                 CACHE, SEARCH, SQL, IMPORT, PAGED, OVERLOAD, CALIBRATION, SITES, FEED, VECTORS)
 NAMES = (*DEFAULT_NAMES, STEADY, GROWTH)
 
 

@@ -40,6 +40,7 @@ using Torc.Commands.Strings.Bits;
 using Torc.Commands.Suggestions;
 using Torc.Commands.TimeSeries;
 using Torc.Commands.Users;
+using Torc.Commands.VectorSets;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Clients.Transactions;
@@ -131,6 +132,7 @@ public static class CommandFamilies
         .. JsonWriteCommands.Specs,
         .. JsonArrayCommands.Specs,
         .. JsonManyCommands.Specs,
+        .. VectorSetCommands.Specs,
         .. SuggestionCommands.Specs,
         .. BloomCommands.Specs,
         .. CuckooCommands.Specs,

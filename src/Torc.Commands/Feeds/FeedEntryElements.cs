@@ -2,6 +2,7 @@ using Torc.Commands.Arrays;
 using Torc.Commands.Dumps;
 using Torc.Commands.Suggestions;
 using Torc.Commands.TimeSeries.Samples;
+using Torc.Commands.VectorSets;
 using Torc.Core.Feeds;
 using Torc.Core.Rows;
 using Torc.Protocols.Resp;
@@ -26,6 +27,7 @@ internal static class FeedEntryElements
         RowKind.Array => stored.ConvertAll(static element => Of(new ArrayElement(element.Name))),
         RowKind.SortedSet => stored.ConvertAll(static member => member with { Value = Digits(member.Score) }),
         RowKind.Suggestions => stored.ConvertAll(static entry => Of(new Suggestion(entry.Name))),
+        RowKind.VectorSet => VectorFeedValue.Of(stored),
         _ => stored,
     };
 

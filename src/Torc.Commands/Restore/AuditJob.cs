@@ -3,6 +3,7 @@ using Torc.Commands.Json.Fragments;
 using Torc.Commands.Sketches;
 using Torc.Commands.Suggestions;
 using Torc.Commands.Types;
+using Torc.Commands.VectorSets;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
@@ -133,6 +134,7 @@ internal sealed class AuditJob : ShardJob
                 RowKind.JsonFragments => new FragmentAudit(row.Count),
                 RowKind.Series => new SeriesAudit(row.Count),
                 RowKind.Suggestions => new SuggestionAudit(),
+                RowKind.VectorSet => new VectorSetAudit(row.Count, OrderAudit.SeedOf(Roots)),
                 _ when DataTypes.Find(row.Kind) is SketchType sketch => new SketchAudit(sketch),
                 _ => new OrderAudit(row.Kind, row.Header, Roots),
             };

@@ -14,6 +14,7 @@ using Torc.Commands.Streams;
 using Torc.Commands.Strings;
 using Torc.Commands.Suggestions;
 using Torc.Commands.TimeSeries;
+using Torc.Commands.VectorSets;
 using Torc.Core.Rows;
 
 namespace Torc.Commands.Types;
@@ -30,6 +31,7 @@ internal static class DataTypes
         new JsonDocumentType(), new FragmentedJsonType(), new SuggestionsType(), new SeriesType(), new BloomType(),
         new CuckooType(), new CountMinType(), new TopKType(), new TDigestType(),
         new ArrayType(),
+        new VectorSetType(),
     ];
 
     private static readonly DataType?[] ByKind =

@@ -100,7 +100,9 @@ public sealed class ReplayedCommandTests
         using var source = new RedisServer(RedisBuild.Redis8, [.. Transfer.SourceOptions, "--databases", "32"]);
         using RespClient admin = source.Connect();
         using TorcCluster cluster = TorcCluster.Start(1, "--storage=memory");
-        Run(admin, "VADD v VALUES 2 1 1 a", "MSET v2 old leaves 1 stays 2");
+        // Torc cannot import a vector set whose projection is this large.
+        Run(admin, $"VADD v REDUCE 4097 VALUES 4097 {string.Join(' ', Enumerable.Repeat(1, 4097))} a");
+        Run(admin, "MSET v2 old leaves 1 stays 2");
         using var import = TorcProcess.Start(
             "import", Transfer.Url(source.Port), "--follow", "--skip-unsupported",
             $"--node=127.0.0.1:{cluster[0].Port}");

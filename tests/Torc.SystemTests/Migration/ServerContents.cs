@@ -1,3 +1,4 @@
+using System.Globalization;
 using Torc.Protocols.Resp;
 using Torc.SystemTests.Wire;
 
@@ -39,8 +40,15 @@ internal static class ServerContents
         "hash" => HashOf(client, key, Sorted(client.Call("HKEYS", key))),
         "stream" => $"{client.Call("XRANGE", key, "-", "+")}" + string.Concat(client.Call("XINFO", "GROUPS", key).Items
             .Select(group => $"{group["last-delivered-id"]} {client.Call("XPENDING", key, group["name"]!.Text)}")),
+        "vectorset" => string.Join(' ', client.Call("VRANGE", key, "-", "+").Items.Select(name =>
+            $"{name} {VectorOf(client, key, name.Text)} {client.Call("VGETATTR", key, name.Text)}")),
         var type => throw new InvalidOperationException($"{key} has the type {type}"),
     };
+
+    /// <summary>Parses the numbers, because Redis and Torc can print the same one with another last digit.</summary>
+    private static string VectorOf(RespClient client, string key, string element) =>
+        string.Join(' ', client.Call("VEMB", key, element).Items
+            .Select(static number => double.Parse(number.Text, CultureInfo.InvariantCulture)));
 
     private static string HashOf(RespClient client, string key, string[] fields) =>
         $"{string.Join(' ', fields)} {client.Call(["HMGET", key, .. fields])} " + string.Join(' ', client

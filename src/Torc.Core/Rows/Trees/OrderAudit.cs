@@ -26,7 +26,8 @@ public sealed class OrderAudit(RowKind kind, ReadOnlySpan<byte> header, TreeRoot
     public bool TryEnd() => _main.Deadlines?.IsConsistent != false
         && (kind != RowKind.SortedSet || (roots.Main.Count == roots.Side.Count && _main.Sum == _side.Sum));
 
-    private static ulong SeedOf(TreeRoots roots) =>
+    /// <summary>A seed that changes with every element of the trees.</summary>
+    public static ulong SeedOf(TreeRoots roots) =>
         StableHash.Hash64([.. roots.Main.Node.Id.ToArray(), .. roots.Side.Node.Id.ToArray()]);
 
     private sealed class Sequence(TreeLayout layout, ulong seed)

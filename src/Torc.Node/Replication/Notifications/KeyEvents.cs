@@ -135,6 +135,9 @@ internal static class KeyEvents
         (KeyEventKinds.Array, "arinsert"),
         (KeyEventKinds.Array, "arring"),
         (KeyEventKinds.Array, "arseek"),
+        (KeyEventKinds.Module, "vadd"),
+        (KeyEventKinds.Module, "vrem"),
+        (KeyEventKinds.Module, "vsetattr"),
     ];
 
     private static readonly byte[][] Names = [.. Table.Select(static entry => Encoding.ASCII.GetBytes(entry.Name))];

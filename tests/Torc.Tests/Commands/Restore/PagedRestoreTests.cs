@@ -244,21 +244,27 @@ public sealed class PagedRestoreTests
         source.Do("JSON.SET json .a 1");
         old.Do($"JSON.SET json $ {text}");
 
-        foreach (SavedValue value in ValuesOf(source, flatBytesMax))
-        {
-            (value.PagedContent is not null).ShouldBe(flatBytesMax == 0);
-            if (value.PagedContent is null)
-                target.Load(value, isLong: true).ShouldBe("+OK");
-            else
-                Upload(target, value);
-            string error = value.PagedContent is null
-                ? old.Load(value, isLong: true)
-                : Should.Throw<Exception>(() => Upload(old, value)).Message;
-            error.ShouldContain("requires cluster level 10");
-        }
+        RestoreValuesOfLevel10(source, target, old, flatBytesMax);
 
         target.RootOf(2).ShouldBe(source.RootOf(0));
         Export(target, ReadLimits.ForCommandLine).ShouldBe(Export(old, ReadLimits.ForCommandLine));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1 << 20)]
+    public void A_paged_vector_set_is_restored_with_its_graph(int flatBytesMax)
+    {
+        LoopCluster source = Cluster(1), target = Cluster(3), old = Cluster(1, levelMax: 9);
+        for (int at = 0; at < 60; at++)
+            source.Do($"VADD v VALUES 2 {at} 20 e{at} M 4");
+        source.Elapse(5_000);
+        source.Do("VREM v e7");
+
+        RestoreValuesOfLevel10(source, target, old, flatBytesMax);
+
+        target.RootOf(2).ShouldBe(source.RootOf(0));
+        Export(target, ReadLimits.ForCommandLine).ShouldBe(Export(source, ReadLimits.ForCommandLine));
     }
 
     [Fact]
@@ -463,6 +469,24 @@ public sealed class PagedRestoreTests
         }
         foreach (string command in CheckCommands)
             target.Ask(1, command.Split(' ')).ShouldBe(source.Ask(0, command.Split(' ')), command);
+    }
+
+    /// <summary>Restores all values into a current cluster, and checks that an older cluster refuses them.</summary>
+    private static void RestoreValuesOfLevel10(
+        LoopCluster source, LoopCluster target, LoopCluster old, int flatBytesMax)
+    {
+        foreach (SavedValue value in ValuesOf(source, flatBytesMax))
+        {
+            (value.PagedContent is not null).ShouldBe(flatBytesMax == 0);
+            if (value.PagedContent is null)
+                target.Load(value, isLong: true).ShouldBe("+OK");
+            else
+                Upload(target, value);
+            string error = value.PagedContent is null
+                ? old.Load(value, isLong: true)
+                : Should.Throw<Exception>(() => Upload(old, value)).Message;
+            error.ShouldContain("requires cluster level 10");
+        }
     }
 
     private static void Upload(LoopCluster cluster, SavedValue value) =>

@@ -84,6 +84,12 @@ internal sealed class ReplayedKeys
                 FeedClient.Pairs(entry.Items[1]).Select(pair => ($"{entry.Items[0].Text}:{pair.Name}", pair.Value))),
         ],
         "TSDB-TYPE" => [.. client.Call("TS.RANGE", key, "-", "+").Items.SelectMany(FeedClient.Pairs)],
+        "vectorset" =>
+        [
+            .. client.Call("VRANGE", key, "-", "+").Items.Select(name => (name.Text,
+                $"VALUES 1 {client.Call("VEMB", key, name.Text).Items[0].Text}\nBIN M 16\n"
+                + client.Call("VGETATTR", key, name.Text).Text)),
+        ],
         _ when IsOpaque(type) => [],
         _ => [.. client.Call("FT.SUGGET", key, "w", "MAX", "99").Items.Select(static text => (text.Text, "2"))],
     };

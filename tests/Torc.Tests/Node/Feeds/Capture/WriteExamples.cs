@@ -65,6 +65,8 @@ internal static class WriteExamples
         .. After("ARINSERT array a b c",
             "ARSET array 1 x# y", "ARMSET array 0 x# 9000000000 y", "ARINSERT array #", "ARRING array 4 # y",
             "ARSEEK array 1", "ARSET array 2 x; ARDEL array 2", "ARDELRANGE array 0 9000000000"),
+        .. After("VADD vectors VALUES 1 1 a BIN; VADD vectors VALUES 1 -1 b# BIN",
+            "VADD vectors VALUES 1 1 c# BIN", "VSETATTR vectors a #", "VREM vectors a"),
         .. After("DEL bf",
             "BF.RESERVE bf 0.1 9", "BF.ADD bf a", "BF.MADD bf a b", "BF.INSERT bf ITEMS a",
             "BF.LOADCHUNK bf 1 <filter>"),
