@@ -9,9 +9,9 @@ namespace Torc.Tests.Commands;
 public sealed class CommandsPageTests
 {
     private const string Introduction = "# Commands\n\n"
-        + "Replies and errors match [Redis 7.2](../start/coming-from-redis.md#redis-versions) unless a description "
-        + "says otherwise. Later commands, those of Redis's modules and Torc's own are under "
-        + "[Beyond Redis 7.2](#beyond-redis-72).\n\n"
+        + "Replies and errors match [Redis 8.8](../start/coming-from-redis.md#redis-versions) unless a description "
+        + "says otherwise. The last sections list [Torc's and Valkey's own commands](#other-commands), and the "
+        + "administrative [commands that Torc lacks](#commands-that-torc-lacks).\n\n"
         + """
         A command's kind decides its guarantees. Administrative commands, and those with their own rules, have none.
 
@@ -26,6 +26,37 @@ public sealed class CommandsPageTests
 
     private static readonly CommandTable Table = CommandFamilies.CreateTable();
 
+    private static readonly (string Title, string[] Names)[] RedisGroups =
+    [
+        .. File.ReadLines(Path.Combine(Repository.Root, "tests", "Torc.Tests", "testdata", "redis-commands.txt"))
+            .Where(static line => line[0] != '#').Select(static line => line.Split(": "))
+            .Select(static line => (line[0], line[1].Split(' '))),
+    ];
+
+    private static readonly string[] RedisNames = [.. RedisGroups.SelectMany(static group => group.Names)];
+
+    /// <summary>The commands of Redis that Torc lacks. Only administrative ones belong here.</summary>
+    private static readonly (string Names, string Instead)[] Lacking =
+    [
+        ("replicaof slaveof psync", "Copy data with [`torc import` and `torc export`](import-export.md)"),
+        ("failover cluster|failover cluster|replicate",
+            "Nothing is needed, because [there is no primary](../concepts/partitions-and-replicas.md)"),
+        ("cluster|addslots cluster|addslotsrange cluster|delslots cluster|delslotsrange cluster|flushslots "
+            + "cluster|setslot cluster|migration cluster|syncslots trimslots",
+            "Torc moves the data itself when you [change the cluster](../operations/changing.md)"),
+        ("cluster|bumpepoch cluster|set-config-epoch cluster|saveconfig",
+            "Nothing is needed, because the nodes agree on the cluster map and save it"),
+        ("cluster|count-failure-reports", "Run `torc status`"),
+        ("cluster|slot-stats", "Use `CLUSTER COUNTKEYSINSLOT`, or look for [hot keys](../operations/hot-keys.md)"),
+        ("memory|malloc-stats", "Use `MEMORY STATS`"),
+        ("module|load module|loadex module|unload", "The modules that come with Redis are built in"),
+    ];
+
+    [Fact]
+    public void The_command_reference_lists_exactly_the_commands_of_Redis_that_Torc_lacks() =>
+        RedisNames.Except(Table.Public.Select(static spec => spec.Name))
+            .ShouldBe(Lacking.SelectMany(static row => row.Names.Split(' ')), ignoreOrder: true);
+
     [Fact]
     public void The_command_reference_matches_the_command_specs()
     {
@@ -38,23 +69,23 @@ public sealed class CommandsPageTests
 
     private static string Page()
     {
-        Dictionary<string, string[]> redisGroups = File.ReadLines(Path.Combine(Repository.Root, "tests", "Torc.Tests", "testdata", "redis-commands.txt"))
-            .Where(static line => line[0] != '#').Select(static line => line.Split(": "))
-            .ToDictionary(static line => line[0], static line => line[1].Split(' '));
         CommandSpec[] all = [.. Table.All.Where(static spec => !spec.Has(CommandFlags.Internal))];
-        string[] known = [.. redisGroups.Values.SelectMany(static names => names)];
         var page = new StringBuilder(Introduction);
-        foreach ((string group, string[] names) in redisGroups)
+        foreach ((string group, string[] names) in RedisGroups)
         {
-            CommandSpec[] supported = [.. all.Where(spec => names.Contains(spec.Name))];
-            string[] missing = [.. names.Where(name => !supported.Any(spec => spec.Name == name))];
-            page.Append($"\n## {char.ToUpperInvariant(group[0])}{group[1..].Replace('-', ' ')}\n");
-            Add(page, supported);
-            if (missing.Length > 0)
-                page.Append($"\nNot supported: {string.Join(", ", missing.Select(static name => $"`{name.ToUpperInvariant()}`"))}.\n");
+            page.Append($"\n## {group}\n");
+            Add(page, [.. all.Where(spec => names.Contains(spec.Name))]);
         }
-        page.Append("\n## Beyond Redis 7.2\n");
-        Add(page, [.. all.Where(spec => !known.Contains(spec.Name))]);
+        page.Append("\n## Other commands\n\nThese are Torc's own, Valkey's, or undocumented in Redis.\n");
+        Add(page, [.. all.Where(static spec => !RedisNames.Contains(spec.Name))]);
+        page.Append("\n## Commands that Torc lacks\n\nTorc has every command of Redis 8.8 except these administrative ")
+            .Append("ones, and the `DEBUG` subcommands that are not listed above.\n\n")
+            .Append("| Commands | Instead |\n| --- | --- |\n");
+        foreach ((string names, string instead) in Lacking)
+        {
+            string listed = string.Join(", ", names.Split(' ').Select(static name => $"`{AsTyped(name)}`"));
+            page.Append($"| {listed} | {instead} |\n");
+        }
         return page.ToString();
     }
 
