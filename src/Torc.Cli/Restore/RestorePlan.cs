@@ -56,6 +56,9 @@ internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, B
 
     internal IReadOnlyList<string> RateLimitedUsers => request.WithUsers ? _definitions.LimitedUsers : [];
 
+    internal IReadOnlyList<string> UsersWithDatabaseRules =>
+        request.WithUsers ? _definitions.UsersWithDatabaseRules : [];
+
     internal bool LeavesOutUsers => request is { IsFull: true, WithUsers: false } && !Map.Users.IsEmpty;
 
     private bool HasUnfinishedImport => _hasUnfinishedImport ??= _definitions.HasUnfinishedImport;

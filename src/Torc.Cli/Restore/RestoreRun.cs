@@ -76,7 +76,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             return Verify();
         }
         CheckRights();
-        CheckRateLimits();
+        CheckDefinitions();
         CheckPolicies();
         InspectTarget();
         (string notedOptions, int? written) = ReadNote();
@@ -99,13 +99,24 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         return _request.Mode == RestoreMode.Plan || await Restore(written);
     }
 
-    private void CheckRateLimits()
+    private void CheckDefinitions()
     {
-        if (target.FeatureLevel < ClusterLevel.RateLimits && plan.RateLimitedUsers is [string user, ..])
+        const string withoutUsers = "restore without --users";
+        if (plan.RateLimitedUsers is [string limited, ..])
+            RequireLevel(ClusterLevel.RateLimits, $"user {limited} has rate limits", withoutUsers);
+        if (plan.UsersWithDatabaseRules is [string restricted, ..])
+            RequireLevel(ClusterLevel.DatabaseRules, $"user {restricted} has database rules", withoutUsers);
+        if (plan.Dictionaries.Count > 0)
+            RequireLevel(ClusterLevel.SpellingDictionaries, "the backup has dictionaries", "restore with --db");
+    }
+
+    private void RequireLevel(byte level, string features, string alternative)
+    {
+        if (target.FeatureLevel < level)
         {
             throw new RestoreException(
-                $"user {user} has rate limits, which require cluster level {ClusterLevel.RateLimits}, but the cluster "
-                + $"is at level {target.FeatureLevel}. Nothing was changed. Upgrade the cluster, or restore without --users");
+                $"{features}, which require cluster level {level}, but the cluster is at level {target.FeatureLevel}. "
+                + $"Nothing was changed. Upgrade the cluster, or {alternative}");
         }
     }
 

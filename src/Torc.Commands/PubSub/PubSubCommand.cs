@@ -81,7 +81,8 @@ internal static class PubSubCommand
     private static void Channels(Broker broker, Request request, TopicKind kind)
     {
         GlobPattern? pattern = request.Arguments.Count == 3 ? new GlobPattern(request.Arguments[2]) : null;
-        Topic[] found = [.. broker.Topics.Of(kind).All.Where(topic => CountOf(topic, request) > 0 && (pattern is null || pattern.Matches(topic.Name)))];
+        Topic[] found = [.. broker.Topics.Of(kind).All.Where(topic => CountOf(topic, request) > 0
+            && (pattern is null || pattern.Matches(topic.Name)) && broker.Revocations.MayList(request, topic.Name))];
         ByteWriter reply = broker.BeginReply();
         reply.ArrayHeader(found.Length);
         foreach (Topic topic in found)

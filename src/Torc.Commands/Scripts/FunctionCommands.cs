@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -77,6 +78,7 @@ internal static class FunctionCommands
         MakePlan = step is null ? null : () => isWrite ? new FunctionPlan(step) : new FunctionReadPlan(step),
         Flags = CommandFlags.NoScript | (isWrite ? CommandFlags.Write : CommandFlags.None),
         Categories = isWrite ? WriteCategories : Categories,
+        Databases = isWrite ? DatabaseNeeds.All : null, // the users of other databases would run the changed code
         MinClusterLevel = ClusterLevel.Collections,
         Group = "scripting",
         Since = "7.0.0",

@@ -24,7 +24,7 @@ public sealed class SpellingQuery : IndexQuery
     private const int BytesPerSuggestion = 64;
     private const int DictionariesMax = 8;
 
-    /// <summary>Limits the terms of the included dictionaries times the unknown words, to a few milliseconds.</summary>
+    /// <summary>Limits the terms of the included dictionaries times the unknown words. Each takes under 1 µs.</summary>
     private const int ComparisonsMax = 100_000;
 
     private readonly byte[][] _words;

@@ -35,6 +35,9 @@ public sealed class SavedDefinitions(SavedCluster cluster)
     /// <summary>The names of the users that have rate limits.</summary>
     public IReadOnlyList<string> LimitedUsers => [.. Users.Where(static user => !user.Limits.IsNone).Select(NameOf)];
 
+    public IReadOnlyList<string> UsersWithDatabaseRules =>
+        [.. Users.Where(static user => user.HasDatabaseRules).Select(NameOf)];
+
     /// <summary>
     /// The progress note of a restore that was unfinished when the backup was taken, or empty if there was none.
     /// </summary>

@@ -60,6 +60,11 @@ internal sealed class Revocations(TorcNode node, Broker broker, Tracker tracker)
         !_users!.Table.HasDatabaseRules || KeyNotifications.DatabaseOf(channel) is not { } database
         || subscriber.Session.Login.FindUserIn(_users)?.MaySubscribe(topic.Kind, topic.Name, database) == true;
 
+    /// <summary>Whether a report may show a channel, whose name can contain a key of another database.</summary>
+    public bool MayList(Request call, ReadOnlySpan<byte> channel) =>
+        _users?.Table.HasDatabaseRules != true || KeyNotifications.DatabaseOf(channel) is not { } database
+        || call.Session!.Login.FindUserIn(_users)?.MayUseDatabaseWith(call.Spec, database) == true;
+
     /// <summary>Whether a monitor may see the commands that run in a database.</summary>
     public bool MayMonitor(Subscriber monitor, CommandSpec command, int database) => !_users!.Table.HasDatabaseRules
         || (monitor.Session.Login.FindUserIn(_users) is { } user

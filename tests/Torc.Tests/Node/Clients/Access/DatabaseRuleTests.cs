@@ -55,6 +55,8 @@ public sealed class DatabaseRuleTests
     [InlineData("SWAPDB 1 3", "+OK")]
     [InlineData("FLUSHALL", Denied)]
     [InlineData("FLUSHDB", "+OK")]
+    [InlineData("FUNCTION FLUSH", Denied)]
+    [InlineData("FUNCTION LOAD REPLACE code", Denied)]
     [InlineData("SLOWLOG GET", Denied)]
     [InlineData("CLIENT TRACKING ON BCAST", Denied)]
     [InlineData("CLIENT TRACKING ON", "+OK")]
@@ -153,6 +155,16 @@ public sealed class DatabaseRuleTests
 
         _cluster[1].TakeOutput().ShouldBe(
             "*4 $8 pmessage $1 * $16 __keyspace@1__:b $1 x *4 $8 pmessage $1 * $4 news $1 x");
+    }
+
+    [Fact]
+    public void The_list_of_channels_has_no_keys_of_other_databases()
+    {
+        LogIn("db=1");
+        _cluster.Ask(2, "SUBSCRIBE __keyspace@0__:a __keyspace@1__:b");
+        _cluster.Loop.Elapse(100);
+
+        Ada("PUBSUB CHANNELS").ShouldBe("*1 $16 __keyspace@1__:b");
     }
 
     [Fact]
