@@ -42,6 +42,7 @@ public sealed record StorageOptions
 {
     public const int SegmentBytesMin = 4 << 10;
     public const int SegmentBytesMax = 1 << 30;
+    public const int KeyBytesMax = Records.RecordCodec.KeyBytesMax;
 
     /// <summary>
     /// The size of a segment, a power of two. It applies only to a new log; an existing log keeps its size.

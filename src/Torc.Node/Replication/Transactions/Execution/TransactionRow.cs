@@ -12,6 +12,7 @@ using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Node.Replication.Transactions.Holds;
+using Torc.Storage;
 
 namespace Torc.Node.Replication.Transactions.Execution;
 
@@ -609,10 +610,10 @@ internal sealed class TransactionRow : ITurnRow
         WasFound = write.Statistics.IsHit;
         if (Fault is not null || IsRemote)
             return default;
-        if (write.Edit is not null && !shard.Chunks.MayGrow(Key, write.Edit))
+        if (SizeErrorOf(write, shard.Chunks) is { } sizeError)
         {
             reply.Truncate(replyStart);
-            reply.LimitError($"{ErrorKinds.ValueTooLarge}: the limit is {shard.Chunks.BytesMaxOf(Key)} bytes");
+            reply.LimitError(sizeError);
             return default;
         }
         if (skipsOldValue)
@@ -634,6 +635,14 @@ internal sealed class TransactionRow : ITurnRow
         (_bytes, _delta, _draft) = (_delta, _bytes, null);
         return write.Events;
     }
+
+    /// <summary>The store would refuse such a write only after the commit, when the client has its reply.</summary>
+    private string? SizeErrorOf(scoped in WriteResult write, ChunkedRows chunks) =>
+        write.IsChanged && Key.Length > StorageOptions.KeyBytesMax
+            ? $"{ErrorKinds.ValueTooLarge}: a key name can have {StorageOptions.KeyBytesMax} bytes"
+        : write.Edit is not null && !chunks.MayGrow(Key, write.Edit)
+            ? $"{ErrorKinds.ValueTooLarge}: the limit is {chunks.BytesMaxOf(Key)} bytes"
+        : null;
 
     /// <summary>Pops from a large list without running a command. Returns false if a command has to do it.</summary>
     public bool TryPop(bool atHead, long wallMs, out ReadOnlySpan<byte> element)
