@@ -6,7 +6,6 @@ using Torc.Cli.Restore;
 using Torc.Cli.Terminal;
 using Torc.Commands.Migration;
 using Torc.Core.Maps;
-using Torc.Platform.Runtime;
 using Torc.Platform.Settings;
 using Torc.Protocols.Resp;
 using Torc.Services.Migration;

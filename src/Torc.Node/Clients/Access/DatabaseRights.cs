@@ -27,7 +27,7 @@ internal sealed class DatabaseRights
 
     /// <summary>Whether a lowercase word is a <c>db=</c> rule with only digits and commas.</summary>
     public static bool IsList(string word) => word.StartsWith(ListPrefix, StringComparison.Ordinal)
-        && !word.AsSpan(ListPrefix.Length).ContainsAnyExcept("0123456789,");
+        && word.Skip(ListPrefix.Length).All(static letter => letter == ',' || char.IsAsciiDigit(letter));
 
     /// <summary>Parses a rule that begins with <c>db=</c>. Returns null and an error message if it is invalid.</summary>
     public static DatabaseRights? ParseList(string rule, out string? problem)

@@ -12,9 +12,9 @@ public sealed class LongBitOperationTests
         ["AND"] = static bits => !bits.Contains(false),
         ["OR"] = static bits => bits.Contains(true),
         ["XOR"] = static bits => bits.Count(static bit => bit) % 2 == 1,
-        ["DIFF"] = static bits => bits[0] && !bits[1..].Contains(true),
-        ["DIFF1"] = static bits => !bits[0] && bits[1..].Contains(true),
-        ["ANDOR"] = static bits => bits[0] && bits[1..].Contains(true),
+        ["DIFF"] = static bits => bits[0] && !bits.AsSpan(1).Contains(true),
+        ["DIFF1"] = static bits => !bits[0] && bits.AsSpan(1).Contains(true),
+        ["ANDOR"] = static bits => bits[0] && bits.AsSpan(1).Contains(true),
         ["ONE"] = static bits => bits.Count(static bit => bit) == 1,
         ["NOT"] = static bits => !bits[0],
     };
