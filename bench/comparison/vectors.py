@@ -26,7 +26,6 @@ LATENT_DIMENSIONS = 16  # like real embeddings, a cluster varies in far fewer di
 EXPLORATION_FACTORS = (20, 100)
 CLIENTS = 4
 BATCH = 50
-ROUND_SHARE = 1 / 3  # of --seconds, so that all searches together take about a minute
 PEER_PORT_OFFSET = 20
 INDEX_TIMEOUT_S = 600
 
@@ -53,7 +52,7 @@ def vector_set(quantization: bytes) -> Method:
         f"VSIM {quantization.decode()}",
         lambda name, vector: [b"VADD", quantization, b"FP32", vector, name, quantization],
         lambda vector, ef: [b"VSIM", quantization, b"FP32", vector, b"COUNT", b"%d" % NEIGHBORS, b"EF", b"%d" % ef],
-        lambda reply: reply)
+        list)
 
 
 def index(dimensions: int) -> Method:
@@ -62,7 +61,7 @@ def index(dimensions: int) -> Method:
         lambda name, vector: [b"HSET", name, b"v", vector],
         lambda vector, ef: [b"FT.SEARCH", b"i", b"*=>[KNN %d @v $q EF_RUNTIME %d]" % (NEIGHBORS, ef), b"PARAMS", b"2",
                             b"q", vector, b"NOCONTENT", b"DIALECT", b"2"],
-        lambda reply: reply[1:],
+        lambda reply: list(reply[1:]),
         f"FT.CREATE i PREFIX 1 e: SCHEMA v VECTOR HNSW 6 TYPE FLOAT32 DIM {dimensions} DISTANCE_METRIC COSINE")
 
 
@@ -102,7 +101,7 @@ def load(server: Contender, client: Client, method: Method, vectors: list[bytes]
 def is_busy(server: Contender, sample_s: float = 0.2) -> bool:
     before = server.processor_seconds()
     time.sleep(sample_s)
-    return server.processor_seconds() - before > sample_s / 10
+    return bool(server.processor_seconds() - before > sample_s / 10)
 
 
 def time_searches(server: Contender, commands: list[Command], seconds: float) -> tuple[float, float]:
@@ -144,7 +143,7 @@ def measure(options: argparse.Namespace, settings: Settings) -> dict[str, Any]:
             for ef in EXPLORATION_FACTORS:
                 commands = [method.search(query, ef) for query in queries]
                 recalls = {server: recall(method, run_all(clients[server], commands), truth) for server in loads}
-                rounds = [{server: time_searches(server, commands, settings.seconds * ROUND_SHARE) for server in loads}
+                rounds = [{server: time_searches(server, commands, settings.seconds) for server in loads}
                           for _ in range(settings.rounds)]
                 rows += [{"method": method.name, "ef": ef, "server": server.name, "recall": recalls[server],
                           "searchesPerSecond": statistics.median(each[server][0] for each in rounds),
