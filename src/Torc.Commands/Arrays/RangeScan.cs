@@ -21,7 +21,10 @@ internal abstract class RangeScan
         while (!walk.IsAtEnd && !IsFinished)
         {
             ReadOnlySpan<byte> piece = row.Read(walk.NextRank, walk.WantedCount, scratch);
-            foreach (Range bytes in walk.Split(piece))
+            List<Range> elements = walk.Split(piece);
+            if (elements.Count == 0)
+                progress.Advance(piece.Length); // a descending walk has discarded the piece
+            foreach (Range bytes in elements)
             {
                 var element = new ArrayElement(piece[bytes]);
                 long work = Visit(element);

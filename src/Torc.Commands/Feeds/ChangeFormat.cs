@@ -1,5 +1,6 @@
 using Torc.Commands.Json;
 using Torc.Commands.Types;
+using Torc.Commands.VectorSets;
 using Torc.Core.Feeds;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
@@ -21,6 +22,10 @@ internal sealed class ChangeFormat : IChangeFormat
     public ChangeValues Describe(in ValueChange change, FeedValues wanted, int bytesMax)
     {
         ChangeValues values = DescribeValues(change, wanted, bytesMax);
+        // A command would replace the old value, which another feed may still have room for.
+        if (values is { Old: { Length: > 0 } old, Deleted: { } deleted } && old.Length + deleted.Length <= bytesMax
+            && (values.New is null || values.New.Length + deleted.Length > bytesMax))
+            return values;
         return wanted.HasFlag(FeedValues.New) ? CommandFields.AddTo(values, change, bytesMax) : values;
     }
 
@@ -87,6 +92,8 @@ internal sealed class ChangeFormat : IChangeFormat
             return FormatScalar(row.Value, isNew);
         var all = new ElementDifference(row.Kind, bytesMax);
         all.Compare(default, 0, row.Value, wallMs);
+        if (row.Kind == RowKind.VectorSet && VectorFeedValue.TextBytesMin(all.Added) > bytesMax)
+            return null;
         return all.IsTooLarge ? null : Fields(row.Kind, FeedEntryElements.Of(row.Kind, all).Now, isNew, isFullValue: true);
     }
 

@@ -49,6 +49,9 @@ internal sealed class GraphSearch
     /// <summary>Nodes that do not match still lead the search to others.</summary>
     public FilterExpression? Filter { get; init; }
 
+    /// <summary>Whether the filter has skipped an element because of <see cref="FilterExpression.WorkMax"/>.</summary>
+    public bool IsFilterTooCostly { get; private set; }
+
     /// <summary>The number of nodes on level 0 whose links may be followed.</summary>
     public long ExpansionsMax { get; init; } = long.MaxValue;
 
@@ -125,7 +128,8 @@ internal sealed class GraphSearch
         {
             ReadOnlySpan<byte> attributes = new NodePart(node).Attributes;
             work += Filter.WorkFor(attributes.Length);
-            if (!Filter.Matches(attributes))
+            IsFilterTooCostly |= Filter.WorkFor(attributes.Length) > FilterExpression.WorkMax;
+            if (IsFilterTooCostly || !Filter.Matches(attributes))
                 return work;
         }
         if (beam.Best.Count < Breadth)

@@ -36,6 +36,12 @@ internal sealed class SimilarityQuery
             return;
         }
         query._search!.Run(row, new WorkMeter(progress, isInTransaction: context.Shard is null));
+        if (query._search.IsFilterTooCostly)
+        {
+            context.Reply.LimitError("ERR the number of fields in FILTER times the size of an element's attributes may "
+                + $"be at most {FilterExpression.WorkMax} bytes; use fewer fields or shorter attributes");
+            return;
+        }
         query.Answer(context, row, query._search.FoundOn(0));
     }
 

@@ -20,6 +20,12 @@ internal static class VectorFeedValue
             .Select(static part => Of(new NodePart(part.Name))),
     ];
 
+    /// <summary>Each component of the input takes at least a space and a digit.</summary>
+    public static long TextBytesMin(List<ChangedElement> parts) => parts
+        .Where(static part => part.Name[0] == (byte)PartTag.Node)
+        .Select(static part => new NodePart(part.Name).Shape)
+        .Sum(static shape => 2L * Math.Max(shape.Dimensions, shape.InputDimensions));
+
     private static ChangedElement Of(NodePart node)
     {
         VectorShape shape = node.Shape;

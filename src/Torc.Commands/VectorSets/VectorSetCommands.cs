@@ -70,8 +70,10 @@ internal static class VectorSetCommands
 
     private static CommandSpec Read(
         string name, int arity, string syntax, Reader reader, string summary, bool isFast = true) =>
-        Family.Read(name, arity, Since, syntax, (in ReadContext context) => Run(context, reader), summary, isFast)
-        with { Complexity = Logarithmic };
+        Family.Read(name, arity, Since, syntax, (in ReadContext context) => Run(context, reader), summary, isFast) with
+        {
+            Complexity = Logarithmic,
+        };
 
     private static void Run(in ReadContext context, Reader reader)
     {

@@ -115,7 +115,7 @@ internal static class VectorSetDump
         long[][] levels = new long[topLevel + 1][];
         for (int level = 0; level <= topLevel; level++)
         {
-            levels[level] = new long[dump.ReadCountItem()];
+            levels[level] = new long[dump.ReadBoundedItem(shape.LinksMax(level))];
             dump.SkipItems(1);
             for (int at = 0; at < levels[level].Length; at++)
                 levels[level][at] = dump.ReadBoundedItem();

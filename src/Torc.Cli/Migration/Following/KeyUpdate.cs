@@ -110,7 +110,11 @@ internal sealed class KeyUpdate(KeyName name)
         foreach (byte[] time in entry.Deleted)
             yield return ["TS.DEL", name.Key, time, time];
         foreach ((byte[] time, byte[] sample) in entry.Added)
-            yield return ["TS.ADD", name.Key, time, sample, "ON_DUPLICATE", "LAST"];
+        {
+            // With ON_DUPLICATE LAST, the series' IGNORE setting could drop the sample.
+            yield return ["TS.DEL", name.Key, time, time];
+            yield return ["TS.ADD", name.Key, time, sample, "ON_DUPLICATE", "FIRST"];
+        }
     }
 
     /// <summary>Deletions come last, because an array that becomes empty loses its insert position.</summary>

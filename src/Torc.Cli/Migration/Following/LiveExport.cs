@@ -135,7 +135,7 @@ internal sealed class LiveExport(
         }
         if (_feeds.Read(checkpoint.Positions) is not { } entries)
         {
-            RecoverFromGap(checkpoint);
+            StopAtGap(checkpoint);
             return false;
         }
         hasWorked |= entries.Count > 0;
@@ -296,10 +296,10 @@ internal sealed class LiveExport(
     }
 
     /// <summary>
-    /// Copies again only if the feeds have trimmed entries. If they were lost instead, the cluster may have lost data
-    /// too, and the target may be the best copy that is left.
+    /// Stops the export instead of copying again. A cluster that has lost data has the same gap in its feeds as one that
+    /// has trimmed them, and the target may then be the best copy that is left.
     /// </summary>
-    private void RecoverFromGap(ExportCheckpoint checkpoint)
+    private void StopAtGap(ExportCheckpoint checkpoint)
     {
         // Another process may have finished the export and dropped the feeds.
         if (!TryCommit(checkpoint))
@@ -307,13 +307,9 @@ internal sealed class LiveExport(
         if (_feeds.Ends(_databases) is not { } ends
             || ends.Any(end => end.Value.FeedId != checkpoint.Positions[end.Key].FeedId))
             throw FeedsLost();
-        if (options.Finishes)
-        {
-            throw new MigrationException(
-                "the change feeds no longer have all changes that the target lacks. Use --follow to copy again");
-        }
-        notify("the change feeds no longer have all changes that the target lacks (see --feed-bytes). Copying again");
-        StartCopy(_owner, ends);
+        throw new MigrationException("the change feeds no longer have all changes that the target lacks, because they "
+            + "were trimmed (see --feed-bytes) or the cluster has lost data. The target keeps its data. Use --follow "
+            + "--flush to delete it and copy again");
     }
 
     private static MigrationException FeedsLost() => new("the export's change feeds were dropped or are broken, for "

@@ -98,16 +98,25 @@ internal sealed class ServerExport : IDisposable
         {
             do
             {
+                CatchUp();
+                if (verifies && export.Phase != ExportPhase.Finished)
+                {
+                    if (!Verify(export.Databases, allowsChanges: false))
+                        throw new MigrationException("the target differs from the cluster");
+                    CatchUp(); // a client may have written to a key after it was compared
+                }
+            }
+            while (!Retry(export.TryFinish));
+
+            void CatchUp()
+            {
                 while (!Retry(() => export.TryCatchUp(OnStep))
                     || _cluster.NowMs < Math.Max(startMs, export.LastWriteMs) + QuietMs)
                 {
                     OnStep();
                     Pause(PollMs);
                 }
-                if (verifies && export.Phase != ExportPhase.Finished && !Verify(export.Databases, allowsChanges: false))
-                    throw new MigrationException("the target differs from the cluster");
             }
-            while (!Retry(export.TryFinish));
 
             void OnStep()
             {

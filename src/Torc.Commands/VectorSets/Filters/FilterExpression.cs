@@ -35,6 +35,9 @@ internal readonly record struct FilterToken(
 /// <param name="textBytes">The length of the expression.</param>
 internal sealed class FilterExpression(List<FilterToken> program, int textBytes)
 {
+    /// <summary>The most work for one element. It also bounds memory, because each field parses its own value.</summary>
+    public const int WorkMax = 16 << 20;
+
     private readonly FilterValue[] _stack = new FilterValue[program.Count];
     private readonly int _fields = program.Count(static token => token.Operation == FilterOperation.Field);
 

@@ -1,3 +1,4 @@
+using Torc.Commands.Arrays.Grep;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.VectorSets.Filters;
@@ -52,10 +53,14 @@ internal readonly struct FilterValue
     public bool IsIn(FilterValue container)
     {
         if (container._other is not List<FilterValue> items)
-            return _other is byte[] part && container._other is byte[] text && text.AsSpan().IndexOf(part) >= 0;
+        {
+            return _other is byte[] part && container._other is byte[] text
+                && new Substring(part, ignoresCase: false).OccursIn(text);
+        }
+        FilterValue parsed = _other is byte[] ? new FilterValue(Number) : this; // a long string is parsed only once
         foreach (FilterValue item in items)
         {
-            if (IsEqualTo(item))
+            if ((item._other is byte[] ? this : parsed).IsEqualTo(item))
                 return true;
         }
         return false;

@@ -195,7 +195,7 @@ public sealed class LiveExportTests
     }
 
     [Fact]
-    public void Trimmed_entries_lead_to_a_new_copy_but_a_dropped_feed_leaves_the_target_alone()
+    public void Trimmed_entries_and_a_dropped_feed_leave_the_target_alone()
     {
         var export = new ExportHarness();
         export.Options = export.Options with { FeedBytes = 2_000 };
@@ -209,12 +209,11 @@ public sealed class LiveExportTests
             export.Source.Loop.Elapse(20);
         }
 
-        export.ShouldMatch();
-        export.Messages.ShouldHaveSingleItem().ShouldContain("Copying again");
+        Should.Throw<MigrationException>(export.CatchUp).Message.ShouldContain("no longer have all changes");
 
         export.Write("TORC.FEED DROP export-0");
         Should.Throw<MigrationException>(export.CatchUp).Message.ShouldContain("dropped or are broken");
-        export.Target.Execute("LLEN list").Integer.ShouldBe(50);
+        export.Target.Execute("GET deleted").Text.ShouldBe("v");
     }
 
     [Fact]

@@ -15,6 +15,7 @@ using Torc.Node.Replication.Rows;
 using Torc.Protocols.Resp;
 using Torc.Storage;
 using Torc.Tests.Commands.Indexes;
+using Torc.Tests.Node;
 using Torc.Tests.Node.Feeds;
 using Torc.Tests.Node.Feeds.Capture;
 using Torc.Tests.Node.Replication.Paging;
@@ -28,6 +29,19 @@ namespace Torc.Tests.Commands.VectorSets;
 /// </summary>
 public sealed class VectorSetTests(ITestOutputHelper output)
 {
+    [Fact]
+    public void A_filter_that_would_parse_too_much_of_an_attribute_is_refused()
+    {
+        LoopNode node = new LoopCluster(1)[0];
+        string attributes = $"{{\"a\":1,\"b\":\"{new string('x', 20_000)}\"}}";
+        node.Call("VADD", "k", "VALUES", "1", "1", "e", "SETATTR", attributes).ShouldBe(":1");
+
+        node.CallAndWait("VSIM", "k", "ELE", "e", "FILTER", string.Join("**", Enumerable.Repeat(".a", 1_000)))
+            .ShouldStartWith("-ERR the number of fields in FILTER");
+
+        node.CallAndWait("VSIM", "k", "ELE", "e", "FILTER", ".a ** .a").ShouldBe("*1 $1 e");
+    }
+
     [Theory]
     [InlineData(1, 1, false)]
     [InlineData(2, 3, true)]
