@@ -40,6 +40,8 @@ internal readonly struct FilterValue
         _ => !IsNull,
     };
 
+    private bool IsText => _other is byte[];
+
     private bool IsNull => ReferenceEquals(_other, NullMark);
 
     public bool IsEqualTo(FilterValue other)
@@ -57,10 +59,10 @@ internal readonly struct FilterValue
             return _other is byte[] part && container._other is byte[] text
                 && new Substring(part, ignoresCase: false).OccursIn(text);
         }
-        FilterValue parsed = _other is byte[] ? new FilterValue(Number) : this; // a long string is parsed only once
+        FilterValue parsed = IsText ? new FilterValue(Number) : this; // a long string is parsed only once
         foreach (FilterValue item in items)
         {
-            if ((item._other is byte[] ? this : parsed).IsEqualTo(item))
+            if ((item.IsText ? this : parsed).IsEqualTo(item))
                 return true;
         }
         return false;
