@@ -92,11 +92,13 @@ internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runT
     /// Whether the request runs without Paxos because of a level such as LOCAL_QUORUM. There are two exceptions. An
     /// active-active database runs Paxos within each data center. And if any replica may commit an update in one round
     /// trip (OneRoundCommands), a key has no single coordinator, so only Paxos can order its updates. That mode
-    /// requires a single data center, where a local quorum is a majority.
+    /// requires a single data center, where a local quorum is a majority. An update that got its request ID in that
+    /// mode stays with Paxos if the replication factor changes, because nothing else would find its earlier attempts.
     /// </summary>
     private static bool StaysInDataCenter(ClusterMap map, Request request) =>
         request.HasLocalLevel && !ActiveActiveRules.UsesLocalPromises(request)
-        && !(request.Kind == CommandKind.ReadModifyWrite && OneRoundCommands.AreEnabled(map));
+        && !(request.Kind == CommandKind.ReadModifyWrite
+            && (OneRoundCommands.AreEnabled(map) || !request.RequestId.IsNone));
 
     /// <summary>Runs, forwards or refuses a request.</summary>
     /// <param name="request">A local or forwarded request.</param>
