@@ -20,6 +20,7 @@ public sealed class SteadyLoadTests
     [Theory]
     [InlineData(3, 1)]
     [InlineData(4, 2)]
+    [Trait("Category", "Long")]
     public void No_field_of_a_node_grows_with_the_history(int nodes, int dataCenters)
     {
         LoopCluster cluster = new LoopCluster(

@@ -17,6 +17,7 @@ public class ShardStoreModelTests
     [InlineData(Durability.Always, StorageMode.Log)]
     [InlineData(Durability.EverySecond, StorageMode.Log)]
     [InlineData(Durability.OperatingSystem, StorageMode.Log)]
+    [Trait("Category", "Long")]
     public void Behaves_like_a_dictionary_and_loses_only_writes_that_were_not_durable(Durability durability, StorageMode mode)
     {
         StoreStatistics sum = default;

@@ -51,6 +51,7 @@ public sealed class FieldTtlModelTests
     [InlineData(1, "tree", "feed", 9)]
     [InlineData(3, "tree", "linearizable", 10)]
     [InlineData(3, "packed", "level 9", 11)]
+    [Trait("Category", "Long")]
     public void Every_form_answers_like_the_model(int nodes, string largestForm, string variant, int seed)
     {
         Start(nodes, largestForm, variant, seed);

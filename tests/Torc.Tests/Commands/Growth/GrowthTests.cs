@@ -64,6 +64,7 @@ public sealed partial class GrowthTests
 
     [Theory]
     [MemberData(nameof(Values))]
+    [Trait("Category", "Long")]
     public void A_command_costs_what_Redis_documents_when_its_value_is_ten_times_as_large(Form form, string value)
     {
         Subject small = new(form, value, SmallSize), large = new(form, value, SizeFactor * SmallSize);

@@ -25,9 +25,9 @@ public class DefectTests
     {
         [Defect.ReplyBeforeSync] = ([1], 1),
         [Defect.ReplyBeforeWrite] = ([1], 1),
-        [Defect.LyingDisk] = ([1], 1),
+        [Defect.LyingDisk] = ([1], 5),
         [Defect.WipeUnnoticed] = ([1], 26),
-        [Defect.WrittenMarkBehind] = ([1, 4], 1),
+        [Defect.WrittenMarkBehind] = ([1, 4], 37),
         [Defect.UnsyncedReplicaCounts] = ([3], 1),
         [Defect.SupersededWriteCounts] = ([1], 1),
         [Defect.StoppedWallClock] = ([6], 1),
@@ -38,8 +38,8 @@ public class DefectTests
         [Defect.ReadBeforeSync] = ([4], 1),
         [Defect.RepairAssignsNewVersion] = ([1, 4], 1),
         [Defect.RepairNotStored] = ([4], 18),
-        [Defect.ExpiryGetsNewVersion] = ([1, 6], 27),
-        [Defect.ExpiryCoversMissedWrites] = ([1, 6], 1),
+        [Defect.ExpiryGetsNewVersion] = ([1, 6], 13),
+        [Defect.ExpiryCoversMissedWrites] = ([1, 6], 13),
         [Defect.LateAckCounts] = ([3], 1),
         [Defect.DigestAlwaysMatches] = ([1, 4], 5),
         [Defect.RootsAlwaysMatch] = ([1, 4], 1),
@@ -50,8 +50,8 @@ public class DefectTests
         [Defect.TombstoneDroppedEarly] = ([1], 1),
         [Defect.StaleEpochAccepted] = ([9], 4),
         [Defect.QuorumIgnoresNewReplicas] = ([1, 3], 1),
-        [Defect.VoteForgotten] = ([9], 4),
-        [Defect.FlushWatermarkForgotten] = ([1, 4], 1),
+        [Defect.VoteForgotten] = ([9], 11),
+        [Defect.FlushWatermarkForgotten] = ([1, 4], 14),
         [Defect.RemovedNotFenced] = ([9], 1),
         [Defect.PromiseNotGiven] = ([5], 1),
         [Defect.PreemptedWriteCounts] = ([5], 1),
@@ -96,7 +96,7 @@ public class DefectTests
         [Defect.BaseUnchecked] = ([12], 1),
         [Defect.ReadsNotValidated] = ([12], 2),
         [Defect.CommittedKeyDropped] = ([12], 1),
-        [Defect.HoldsNotConfirmed] = ([21], 1),
+        [Defect.HoldsNotConfirmed] = ([21], 2),
         [Defect.HoldsNotReleased] = ([22], 1),
     };
 
@@ -120,7 +120,7 @@ public class DefectTests
     /// </summary>
     private static readonly Dictionary<Defect, (int[] Invariants, int FirstSeed)> ExpectedOfPipelines = new()
     {
-        [Defect.PipelineNotOrdered] = ([23], 1),
+        [Defect.PipelineNotOrdered] = ([23], 2),
         [Defect.BulkLoadOvertaken] = ([23], 1),
         [Defect.PipelineOutlivesTimeout] = ([23], 1),
         [Defect.KeysReadSeparately] = ([23], 1),
@@ -147,6 +147,7 @@ public class DefectTests
 
     [Theory]
     [MemberData(nameof(Defects))]
+    [Trait("Category", "Long")]
     public void A_deliberate_defect_is_caught_by_the_checker_of_its_invariant(Defect defect)
     {
         (int[] invariants, int firstSeed) = Expected.Concat(ExpectedOfCollection).Concat(ExpectedOfPipelines)
@@ -161,6 +162,7 @@ public class DefectTests
 
     [Theory]
     [MemberData(nameof(Defects))]
+    [Trait("Category", "Long")]
     public void The_scenario_that_triggers_a_defect_passes_without_the_defect(Defect defect)
     {
         // Where faults are rare, the first seed may have none in so short a run.

@@ -16,6 +16,7 @@ public sealed class HealthyRunTests
     [InlineData(4)] // one replica, and different numbers of shards
     [InlineData(5)] // a linearizable database, and different numbers of shards
     [InlineData(8)] // one replica
+    [Trait("Category", "Long")]
     public void No_transaction_fails_or_stalls_while_nodes_join_and_leave(ulong seed)
     {
         RunResult result = SimulationRun.Run(RunPlan.Of(seed, HealthyRuns.Draw(seed), RunMicros));

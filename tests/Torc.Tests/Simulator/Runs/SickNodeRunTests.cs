@@ -11,6 +11,7 @@ public sealed class SickNodeRunTests
     [InlineData(SickNodeFault.SlowDisk, SharedLoad.Locks)]
     [InlineData(SickNodeFault.HungDisk, SharedLoad.Strings)]
     [InlineData(SickNodeFault.HungDisk, SharedLoad.LargeJobs)]
+    [Trait("Category", "Long")]
     public void A_sick_node_costs_other_clients_no_more_than_a_dead_one(SickNodeFault fault, SharedLoad load)
     {
         SickNodeResult result = SickNodeRun.Run(new SickNodePlan(Seed: 1, fault, load));

@@ -10,6 +10,7 @@ public class SimulationRunTests
     [Theory]
     [InlineData(1)]
     [InlineData(7)]
+    [Trait("Category", "Long")]
     public void The_same_seed_gives_the_same_events(ulong seed)
     {
         RunResult first = SimulationRun.Run(RunPlan.Draw(seed, ShortMicros));
@@ -38,6 +39,7 @@ public class SimulationRunTests
     [InlineData(28)]
     [InlineData(47)]
     [InlineData(80)]
+    [Trait("Category", "Long")]
     public void A_cluster_keeps_all_invariants_during_topology_changes_and_faults(ulong seed)
     {
         RunPlan plan = RunPlan.Draw(seed, ChangingMicros, changes: true);

@@ -37,6 +37,7 @@ public sealed class StreamGroupTests
     [InlineData(3, 500, 3, 0)]
     [InlineData(4, 500, 3, 40)]
     [InlineData(5, 2, 800, 10)]
+    [Trait("Category", "Long")]
     public void Packed_consumer_groups_match_the_model(int seed, int milliseconds, int sequences, int inlineMax)
     {
         var random = new SeededRandom((ulong)seed);

@@ -34,6 +34,7 @@ public sealed class FullDiskDrainTests
 
     [Theory]
     [MemberData(nameof(Queues))]
+    [Trait("Category", "Long")]
     public void Consumers_drain_the_value_that_filled_the_disk(string kind, bool isPaged, int nodes)
     {
         LoopCluster cluster = Open(nodes, isPaged);

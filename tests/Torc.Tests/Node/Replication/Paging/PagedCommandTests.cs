@@ -22,6 +22,7 @@ public sealed class PagedCommandTests
     [InlineData(3, "streams", 5)]
     [InlineData(1, "series", 6)]
     [InlineData(3, "series", 7)]
+    [Trait("Category", "Long")]
     public void Replies_match_under_page_faults_and_crashes_and_no_tree_node_leaks(int nodes, string types, int seed)
     {
         PagingOptions paging =

@@ -79,6 +79,7 @@ public sealed class PagedRowTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_read_that_has_waited_for_a_load_gets_more_time_for_its_next_step()
     {
         LoopCluster cluster = ChunkedCluster.Of(1, residentBytes: 1, paging: new PagingOptions());

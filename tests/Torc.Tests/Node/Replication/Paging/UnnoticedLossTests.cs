@@ -22,6 +22,7 @@ public sealed class UnnoticedLossTests
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(false, false)]
+    [Trait("Category", "Long")]
     public void A_tree_node_that_no_replica_stores_does_not_keep_the_partition_unavailable(bool isLeaf, bool isCached)
     {
         LoopCluster cluster = ClusterWithPagedHash();
@@ -66,6 +67,7 @@ public sealed class UnnoticedLossTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "Long")]
     public void An_only_replica_keeps_the_rest_of_the_row_while_replicas_are_added(bool cancelsMove)
     {
         LoopCluster cluster = ClusterWithPagedHash();

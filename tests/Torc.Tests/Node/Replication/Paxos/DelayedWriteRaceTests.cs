@@ -19,6 +19,7 @@ public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
     [InlineData(false, 1)]
     [InlineData(true, Nodes)]
     [InlineData(false, Nodes)]
+    [Trait("Category", "Long")]
     public void Every_history_is_linearizable(bool usesOneRound, int writers) =>
         ShouldBeLinearizable(usesOneRound, writers, firstSeed: 0, Seeds);
 
@@ -36,6 +37,7 @@ public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void Every_history_with_broken_links_is_linearizable(bool usesOneRound) =>
         ShouldBeLinearizable(usesOneRound, writers: Nodes, firstSeed: 0, Seeds, breaksLinks: true);
 

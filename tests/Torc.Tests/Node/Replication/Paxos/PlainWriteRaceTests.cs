@@ -31,6 +31,7 @@ public sealed class PlainWriteRaceTests
     [InlineData(3, 3, 3, PipelineOrder.Key)]
     [InlineData(5, 3, 2, PipelineOrder.Key)]
     [InlineData(5, 5, 2, PipelineOrder.Key)]
+    [Trait("Category", "Long")]
     public void On_a_healthy_cluster_each_command_takes_effect_once_and_gets_its_reply(
         int nodes, int replicas, int pipelineMax, PipelineOrder order) =>
         Race(nodes, replicas, pipelineMax, order, Outage.None);
@@ -41,6 +42,7 @@ public sealed class PlainWriteRaceTests
     [InlineData(5, 3, Outage.DeadNode)]
     [InlineData(5, 5, Outage.DeadNode)]
     [InlineData(5, 5, Outage.FrozenNode)]
+    [Trait("Category", "Long")]
     public void Racing_SETs_need_only_a_majority(int nodes, int replicas, Outage outage) =>
         Race(nodes, replicas, pipelineMax: 1, PipelineOrder.Key, outage);
 

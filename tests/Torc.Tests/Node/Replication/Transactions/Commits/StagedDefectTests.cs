@@ -75,6 +75,7 @@ public sealed class StagedDefectTests
 
     [Theory]
     [MemberData(nameof(Defects))]
+    [Trait("Category", "Long")]
     public void An_anomaly_occurs_only_with_its_defect(Defect defect)
     {
         (int nodes, Func<StagedCluster, bool> hasAnomaly) = Schedules[defect];
