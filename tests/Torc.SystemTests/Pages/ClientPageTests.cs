@@ -2,6 +2,7 @@ using Torc.SystemTests.Clients.Matrix;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;
+using static Torc.SystemTests.Pages.ClientExample;
 
 namespace Torc.SystemTests.Pages;
 
@@ -19,8 +20,7 @@ public sealed class ClientPageTests : IDisposable
     private readonly ReplyDroppingProxy[] _proxies = [new(), new(), new()];
     private readonly TemporaryDirectory _directory = new();
 
-    public static TheoryData<string> Libraries =>
-        ["redis-py", "ioredis", "node-redis", "StackExchange.Redis", "go-redis"];
+    public static TheoryData<string> Libraries => [.. ClientExample.Libraries];
 
     [SystemTheory]
     [MemberData(nameof(Libraries))]
@@ -113,22 +113,6 @@ public sealed class ClientPageTests : IDisposable
             : null;
     }
 
-    private IMatrixClient Connect(string library)
-    {
-        IMatrixClient client = ClientExample.Start(
-            library, (node, port) => port == 26379 ? _firstSentinelPort + node : _proxies[node].Port, _directory);
-        try
-        {
-            Wait.UntilHolds(() => Ask(client, "STRLEN missing").ShouldBe("0"));
-            return client;
-        }
-        catch
-        {
-            client.Dispose();
-            throw;
-        }
-    }
-
-    private static string Ask(IMatrixClient client, string command) =>
-        client.AskAsync(command).WaitAsync(Wait.Timeout).GetAwaiter().GetResult();
+    private IMatrixClient Connect(string library) => ClientExample.Start(
+        library, (node, port) => port == 26379 ? _firstSentinelPort + node : _proxies[node].Port, _directory);
 }

@@ -10,9 +10,9 @@ namespace Torc.SystemTests.Pages;
 /// A loopback proxy in front of a node's client port. On request, it forwards a command, discards the reply and closes
 /// the connection, which is what a client sees if the node dies just after it has applied a write.
 /// </summary>
-internal sealed class ReplyDroppingProxy : IDisposable
+internal sealed class ReplyDroppingProxy(IPEndPoint? address = null) : IDisposable
 {
-    private readonly TcpListener _listener = new(IPAddress.Loopback, FreePorts.Take());
+    private readonly TcpListener _listener = new(address ?? new IPEndPoint(IPAddress.Loopback, FreePorts.Take()));
     private readonly CancellationTokenSource _stop = new();
     private string? _trigger;
     private int _droppedReplies;
