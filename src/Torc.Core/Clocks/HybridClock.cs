@@ -25,12 +25,26 @@ public sealed class HybridClock(Actor actor)
     /// <summary>Switches to a new actor after the node has joined a cluster and received its ID.</summary>
     public void SetActor(Actor assigned) => Actor = assigned;
 
-    /// <summary>The next version: above everything issued or observed so far, and above <paramref name="above"/>.</summary>
+    /// <summary>
+    /// The next version: above everything issued or observed so far, and above <paramref name="above"/>. Its timestamp
+    /// is even.
+    /// </summary>
     public Version Stamp(Instant now, Version above)
     {
-        _last = Math.Max(StampOf(now), Math.Max(_last, above.Stamp) + 1);
+        _last = Math.Max(StampOf(now), (Math.Max(_last, above.Stamp) | 1) + 1);
         return new Version(_last, Actor.Value);
     }
+
+    /// <summary>
+    /// The next version for a write that may be acknowledged by so few replicas that a quorum misses it. Its timestamp
+    /// is odd.
+    /// </summary>
+    public Version StampBelowQuorum(Instant now, Version above) => Stamp(now, above) with { Stamp = ++_last };
+
+    /// <summary>
+    /// Whether a timestamp may be from <see cref="StampBelowQuorum"/>. Before cluster level 10, any may be odd.
+    /// </summary>
+    public static bool IsBelowQuorum(ulong stamp) => (stamp & 1) == 1;
 
     /// <summary>
     /// Advances the clock past <paramref name="seen"/>. Timestamps above the valid range are ignored.

@@ -118,8 +118,12 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     protected override WriteRoute Route =>
         Phase == UpdatePhase.Batched ? WriteRoute.Batched : _maySkipRead ? WriteRoute.LastWriter : WriteRoute.TwoRounds;
 
-    /// <summary>If not, only the quorum read can find updates that the other replicas have committed.</summary>
-    private bool IsAcknowledgedByMajority => Levels.Required(Request.WriteLevel, Replicas.Length) > Replicas.Length / 2;
+    /// <summary>
+    /// Below a majority, only the read can find updates that the other replicas have committed. Above a majority, the
+    /// command must see writes that a quorum can miss, but a quorum would commit it without them.
+    /// </summary>
+    private bool LevelAllowsSkippingRead => ReadLevel is not (ConsistencyLevel.All or ConsistencyLevel.EachQuorum)
+        && Levels.Required(Request.WriteLevel, Replicas.Length) > Replicas.Length / 2;
 
     public override bool IsStarving => _attempts >= StarvingAttemptsMin && Map.Level >= ClusterLevel.RememberedWrites;
 
@@ -668,7 +672,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         }
         if (Replicas.Length > 1 && _maySkipRead && IsTooRecentForRetry && !IsRead && !MayBeApplied
-            && IsAcknowledgedByMajority && LastWriter.MaySkipRead(this, row) && !MayHaveUnrecordedRetry(row))
+            && LevelAllowsSkippingRead && LastWriter.MaySkipRead(this, row) && !MayHaveUnrecordedRetry(row))
         {
             RunAndWrite(row, row.MaxVersion.SecondSuccessor, row.MaxVersion); // a version just above the last
             return;

@@ -8,12 +8,16 @@
 //   only older plain writes lie under the row        The updates since would have found a committed attempt. Apply it.
 //   a newer plain write lies under the row           It may have erased the attempt. Ask all replicas (OutcomeCheck).
 //
+// If a quorum has stored the attempt, the newer write was concurrent, unless it was made below QUORUM. It may then have
+// been acknowledged before this write began, so a write above QUORUM is applied again.
+//
 // Earlier writes of the key from this node that are superseded too share this write's outcome (MergedWrites), so only
 // the last one is ever retried, and they cannot change their order.
 //
 // A forwarded SET has its version from the start (ForwardedSets), so several nodes can run this operation for it: its
 // coordinator, and those that receive a hedge.
 
+using Torc.Core.Clocks;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
@@ -36,6 +40,12 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
 {
     private byte[]? _committed; // the record of the attempt that the outcome check has found committed
     private bool _isPresumed; // that result counts the first coordinator, which has not answered
+
+    /// <summary>
+    /// A write below QUORUM with a lower timestamp may have ended before this one began. It is 0 unless a quorum has
+    /// stored the first attempt, and the level needs more.
+    /// </summary>
+    private ulong _repeatsBelowStamp;
 
     /// <summary>The earlier writes that share this write's outcome.</summary>
     public MergedWrites Merged => merged;
@@ -86,9 +96,13 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
             ? RowRequestIds.MayHaveDropped(row, first.Version.Stamp + 1)
             : row.BaseVersion > first.Version;
         if (_isPresumed && !isReplaced && !IsRecordedIn(row))
+        {
             AnswerResultLost();
-        else
-            base.OnReady(row, stamp);
+            return;
+        }
+        // The row is from all replicas that the level needs, so writes that it lacks are concurrent.
+        _repeatsBelowStamp = Math.Min(_repeatsBelowStamp, stamp.Stamp);
+        base.OnReady(row, stamp);
     }
 
     /// <summary>The first coordinator may be unable to reach the write's holder, and apply it again.</summary>
@@ -96,13 +110,29 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
 
     protected override bool TryFindAttempt(scoped in RowView row, out ReadOnlySpan<byte> recorded)
     {
-        byte[]? committed = _isPresumed && !HoldsCheckedCommit ? null : _committed;
+        byte[]? committed = (_isPresumed && !HoldsCheckedCommit) || MayHaveLostToEarlierWrite(row) ? null : _committed;
         recorded = committed ?? (IsFirstAttempt(row) ? AppliedRequests.RecordOfPlainWrite(first.Version) : null);
         if (recorded.IsEmpty && !base.TryFindAttempt(row, out recorded))
             return false;
         LeaveEventsToHedge(recorded);
         return true;
     }
+
+    /// <summary>Whether the row is, or is built on, a write that the first attempt may have missed.</summary>
+    private bool MayHaveLostToEarlierWrite(scoped in RowView row)
+    {
+        if (_repeatsBelowStamp == 0)
+            return false;
+        for (ReadOnlySpan<byte> ids = row.RequestIds; RowRequestIds.TryRead(ref ids, out RowRequestEntry entry);)
+        {
+            if (entry.Id.Node == RequestId.PlainWriteNode && MayBeEarlier(RecordedReply.StampOf(entry.Reply) ?? 0))
+                return true;
+        }
+        return MayBeEarlier(row.BaseVersion.Stamp) || MayBeEarlier(row.MaxVersion.Stamp);
+    }
+
+    private bool MayBeEarlier(ulong stamp) =>
+        HybridClock.IsBelowQuorum(stamp) && stamp > first.Version.Stamp && stamp < _repeatsBelowStamp;
 
     /// <summary>If a hedge has applied the SET, its coordinator publishes the keyspace notifications.</summary>
     private void LeaveEventsToHedge(ReadOnlySpan<byte> recorded)
@@ -129,7 +159,11 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
         _committed = recorded;
         LeaveEventsToHedge(recorded);
         _isPresumed = !RuleOf(ConsistencyLevel.Quorum).IsMetBy(holders) && first.IsFromElsewhere;
-        return !RuleOf(Request.WriteLevel).IsMetBy(holders);
+        if (RuleOf(Request.WriteLevel).IsMetBy(holders))
+            return false;
+        if (_repeatsBelowStamp == 0 && ReadLevel != ConsistencyLevel.Quorum)
+            _repeatsBelowStamp = ulong.MaxValue;
+        return true;
     }
 
     private bool IsRecordedIn(in RowView row) => IsFirstAttempt(row) || base.TryFindAttempt(row, out _);

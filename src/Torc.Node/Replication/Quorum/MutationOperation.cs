@@ -340,8 +340,16 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     }
 
     /// <summary>Chooses the version of a write on top of the row.</summary>
-    protected virtual Version NewVersion(in RowView row) =>
-        Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, row.MaxVersion));
+    protected virtual Version NewVersion(in RowView row)
+    {
+        Version above = Version.Max(VersionLowerBound, row.MaxVersion);
+        return MayBeMissedByQuorum
+            ? Shard.Clock.StampBelowQuorum(Shard.Now, above)
+            : Shard.Clock.Stamp(Shard.Now, above);
+    }
+
+    private bool MayBeMissedByQuorum => Request.WriteLevel != ConsistencyLevel.Quorum
+        && RuleOf(Request.WriteLevel).Required <= Levels.LeftOutByQuorum(Replicas.Length);
 
     /// <summary>Called with the handler's first result. Returns true if the operation has ended instead.</summary>
     protected virtual bool TryEndBeforeWrite(in WriteResult result) => false;
