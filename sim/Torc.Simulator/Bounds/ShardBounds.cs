@@ -60,7 +60,10 @@ internal sealed class ShardBounds(SimulatedMachine machine, Shard shard, RunSett
         return queued == rows ? null : $"{queued} queued deadlines for {rows} rows with a TTL";
     }
 
-    /// <summary>No watermark can pass a version that a wrong clock has put far into the future.</summary>
+    /// <summary>
+    /// No watermark can pass a version that a wrong clock has put far into the future. A corrupt tombstone has no known
+    /// key, and stays until the next start.
+    /// </summary>
     public string? Tombstones()
     {
         PartitionCounts counts = shard.Store.SumCounts(KeyspaceSettings.DataKeyspacesMax);
@@ -68,7 +71,11 @@ internal sealed class ShardBounds(SimulatedMachine machine, Shard shard, RunSett
         bool hasWrongClocks = !settings.WrongClocksMs.IsEmpty || settings.Faults.ClockJumpMsMax > FutureMs;
         int inFuture = FindRows(_ => hasWrongClocks, (in RecordKey key, in RowView row) =>
             key.Keyspace != KeyspaceSettings.SystemId && row.IsDeleted && row.MaxVersion.WallMs > futureMs).Count;
-        return Excess("tombstones", counts.Records - counts.Live, inFuture)
+        long readable = shard.Store.HasDamage
+            ? FindRows(static _ => true, static (in RecordKey key, in RowView row) =>
+                key.Keyspace != KeyspaceSettings.SystemId && LocalRows.IsTombstone(row)).Count
+            : counts.Records - counts.Live;
+        return Excess("tombstones", readable, inFuture)
             ?? (inFuture > 0 ? null : Excess("listed tombstones", shard.Tombstones.Listed));
     }
 
