@@ -62,9 +62,27 @@ public sealed class HybridClockTests
     {
         var clock = new HybridClock(Me);
         Version last = clock.Stamp(At(7), Version.None);
-        for (int count = 0; count < 1 << Version.CounterBits; count++)
+        for (int count = 0; count < (1 << Version.CounterBits) / 2; count++) // only even timestamps are issued
             last = clock.Stamp(At(7), Version.None);
         last.WallMs.ShouldBe(8);
+    }
+
+    [Fact]
+    public void A_timestamp_shows_whether_its_write_was_below_quorum_whatever_the_clock_has_seen()
+    {
+        var clock = new HybridClock(Me);
+        var random = new SeededRandom(1);
+        for (int step = 0; step < 1_000; step++)
+        {
+            var above = new Version(clock.Latest + (ulong)random.Below(3), 0);
+            bool isBelowQuorum = random.Chance(0.5);
+
+            Version issued = isBelowQuorum ? clock.StampBelowQuorum(At(7), above) : clock.Stamp(At(7), above);
+
+            HybridClock.IsBelowQuorum(issued.Stamp).ShouldBe(isBelowQuorum);
+            issued.Stamp.ShouldBeGreaterThan(above.Stamp);
+            clock.Latest.ShouldBe(issued.Stamp);
+        }
     }
 
     [Fact]
