@@ -139,6 +139,7 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
         bool isCompatible = next.IsRegistered && next.Phase != UpdatePhase.Batched && next.CanBatch
             && request.WriteLevel == other.WriteLevel && request.Keyspace == other.Keyspace
             && request.Key.SequenceEqual(other.Key) && !request.NeedsNewerMapThan(first.Map)
+            && first.MayShareReadWith(next)
             && (_members.Count < CostlyCountMax || !request.Spec.Has(CommandTraits.Costly));
         // An older request may have been completed by another node, so it has to run by itself to find out.
         return isCompatible && (request.RequestId.IsNone || next.IsTooRecentForRetry) && !first.Shard.IsStorageFull();

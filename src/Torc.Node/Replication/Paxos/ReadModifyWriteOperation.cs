@@ -76,6 +76,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private EarlierOutcome _earlier;
     private int _attempts;
     private ushort _partition; // the request may have been reused when the operation ends
+    private ulong _lastNumberBeforeRead; // of the shard's operations
     private long _yieldsUntilMicros; // until then, a retry waits for a rival's write
 
     /// <summary>What is known about the attempts of this request that have been sent so far.</summary>
@@ -122,8 +123,17 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// Below a majority, only the read can find updates that the other replicas have committed. Above a majority, the
     /// command must see writes that a quorum can miss, but a quorum would commit it without them.
     /// </summary>
-    private bool LevelAllowsSkippingRead => ReadLevel is not (ConsistencyLevel.All or ConsistencyLevel.EachQuorum)
-        && Levels.Required(Request.WriteLevel, Replicas.Length) > Replicas.Length / 2;
+    private bool LevelAllowsSkippingRead =>
+        !IsAboveQuorum && Levels.Required(Request.WriteLevel, Replicas.Length) > Replicas.Length / 2;
+
+    protected bool IsAboveQuorum => ReadLevel is ConsistencyLevel.All or ConsistencyLevel.EachQuorum;
+
+    /// <summary>
+    /// Whether a waiting command may use this one's read. Above a quorum, it must have arrived before that read began,
+    /// because the promises of a quorum do not keep out a write at a lower level.
+    /// </summary>
+    internal bool MayShareReadWith(ReadModifyWriteOperation waiter) =>
+        !IsAboveQuorum || waiter.Number <= _lastNumberBeforeRead;
 
     public override bool IsStarving => _attempts >= StarvingAttemptsMin && Map.Level >= ClusterLevel.RememberedWrites;
 
@@ -698,6 +708,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (mayHaveMoved && !TryRead(finished, out row, out _))
             return;
         Phase = UpdatePhase.Reading;
+        _lastNumberBeforeRead = Shard.Operations.LastSequenceNumber;
         ReadPhase.Begin(
             row, RuleOf(ReadLevel), _promise, PromiseRequestId, checksFlush: !IsKnownUncommitted && ChecksFlush,
             ReportsRetry);

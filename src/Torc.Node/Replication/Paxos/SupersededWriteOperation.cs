@@ -161,7 +161,7 @@ internal sealed class SupersededWriteOperation(ShardForPaxos shard, PlainAttempt
         _isPresumed = !RuleOf(ConsistencyLevel.Quorum).IsMetBy(holders) && first.IsFromElsewhere;
         if (RuleOf(Request.WriteLevel).IsMetBy(holders))
             return false;
-        if (_repeatsBelowStamp == 0 && ReadLevel != ConsistencyLevel.Quorum)
+        if (_repeatsBelowStamp == 0 && IsAboveQuorum)
             _repeatsBelowStamp = ulong.MaxValue;
         return true;
     }

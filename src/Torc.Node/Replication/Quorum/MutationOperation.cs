@@ -348,8 +348,11 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
             : Shard.Clock.Stamp(Shard.Now, above);
     }
 
-    private bool MayBeMissedByQuorum => Request.WriteLevel != ConsistencyLevel.Quorum
-        && RuleOf(Request.WriteLevel).Required <= Levels.LeftOutByQuorum(Replicas.Length);
+    /// <summary>During a move, the rule counts a replica twice if it is in both the old and the new set.</summary>
+    private bool MayBeMissedByQuorum =>
+        Request.WriteLevel is not (ConsistencyLevel.Quorum or ConsistencyLevel.All or ConsistencyLevel.EachQuorum)
+        && (Map.IsMoving(Request.Partition)
+            || RuleOf(Request.WriteLevel).Required <= Levels.LeftOutByQuorum(Replicas.Length));
 
     /// <summary>Called with the handler's first result. Returns true if the operation has ended instead.</summary>
     protected virtual bool TryEndBeforeWrite(in WriteResult result) => false;

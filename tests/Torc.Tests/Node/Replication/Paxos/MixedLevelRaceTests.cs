@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Torc.Tests.Node.Replication.Paxos;
 
 /// <summary>
@@ -56,6 +58,45 @@ public sealed class MixedLevelRaceTests
 
         _cluster[2].TakeOutput().ShouldBe("+OK");
         _cluster[0].CallAndWait("GET", _key).ShouldBe("$5 other");
+    }
+
+    [Fact]
+    public void An_update_at_ALL_does_not_share_a_read_that_began_before_it()
+    {
+        _cluster.Cut(1, 0);
+        _cluster[0].Call("INCR", _key).ShouldBeEmpty();
+        SetOnNode2Alone("ONE");
+        _cluster[0].ReceiveFromOther(Encoding.ASCII.GetBytes($"TORC.CONSISTENCY WRITE ALL\r\nINCR {_key}\r\n"));
+
+        _cluster.Heal(1, 0);
+        _cluster.Run();
+        HealAndTakeReply();
+
+        _cluster[0].CallAndWait("GET", _key).ShouldBe("$2 10");
+    }
+
+    [Theory]
+    [InlineData("ALL", "EXPIRE")]
+    [InlineData("ALL", "INCRBY")]
+    [InlineData("EACH_QUORUM", "EXPIRE")]
+    [InlineData("EACH_QUORUM", "INCRBY")]
+    public void A_SET_is_not_acknowledged_if_it_has_been_merged_with_an_earlier_local_update(string level, string update)
+    {
+        var cluster = new LoopCluster(nodes: 6, dataCenters: 2);
+        (int Far, int Near)[] links =
+            [.. from far in (int[])[1, 3, 5] from near in (int[])[0, 2, 4] select (far, near)];
+        cluster[0].Call("TORC.CONSISTENCY", "READ", "ALL", "WRITE", level).ShouldBe("+OK");
+        cluster[1].Call("TORC.CONSISTENCY", "WRITE", "LOCAL_QUORUM").ShouldBe("+OK");
+        cluster[0].CallAndWait("SET", "k", "0").ShouldBe("+OK");
+        Array.ForEach(links, link => cluster.Cut(link.Far, link.Near));
+        for (int count = 0; count < 10; count++)
+            cluster[1].Call(update, "k", "100").ShouldStartWith(":");
+
+        cluster[0].Call("SET", "k", "7").ShouldBeEmpty();
+        Array.ForEach(links, link => cluster.Heal(link.Far, link.Near));
+        cluster.Elapse(500);
+
+        cluster[0].TakeOutput().ShouldStartWith("-TIMEOUT");
     }
 
     /// <summary>Each write advances the node's logical clock, while the wall clocks stand still.</summary>
