@@ -121,10 +121,11 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     /// <summary>
     /// Below a majority, only the read can find updates that the other replicas have committed. Above a majority, the
-    /// command must see writes that a quorum can miss, but a quorum would commit it without them.
+    /// command must see writes that a quorum can miss, but a quorum would commit it without them. A rewrite may lose to
+    /// such a write, because it changes nothing.
     /// </summary>
-    private bool LevelAllowsSkippingRead =>
-        !IsAboveQuorum && Levels.Required(Request.WriteLevel, Replicas.Length) > Replicas.Length / 2;
+    private bool LevelAllowsSkippingRead => (!IsAboveQuorum || IsRewriteCommand)
+        && Levels.Required(Request.WriteLevel, Replicas.Length) > Replicas.Length / 2;
 
     protected bool IsAboveQuorum => ReadLevel is ConsistencyLevel.All or ConsistencyLevel.EachQuorum;
 

@@ -47,7 +47,7 @@ public sealed class WriteRouteTests
     [InlineData(3, "SET k v", "plain=1")]
     [InlineData(3, "INCR k", "one_round=1")]
     [InlineData(3, "MSET a 1 b 2", "group=1")]
-    [InlineData(3, "TORC.CONSISTENCY WRITE ALL; INCR k; INCR k", "two_rounds=1 last_writer=1")]
+    [InlineData(3, "TORC.CONSISTENCY WRITE ALL; INCR k; INCR k", "two_rounds=2")]
     [InlineData(3, "TORC.CONSISTENCY WRITE ALL; MSET a 1 b 2", "holds=1")]
     public void A_write_on_the_first_replica_is_counted_once(int nodes, string commands, string routes)
     {
