@@ -21,7 +21,7 @@ public sealed class SickNodeRunTests
 
     /// <summary>Two of five nodes forward each key's SETs, and combine the answers of its replicas.</summary>
     [Theory]
-    [InlineData(186, SickNodeFault.HungDisk, 2, 1)]
+    [InlineData(185, SickNodeFault.HungDisk, 2, 1)]
     [InlineData(187, SickNodeFault.Frozen, 1, 4)]
     [InlineData(364, SickNodeFault.Distant, 1, 3)]
     public void Racing_SETs_on_five_nodes_do_not_wait_for_a_sick_node(
