@@ -36,6 +36,7 @@ public sealed class PagedQueryTests
     [InlineData("map-reduce", 1)]
     [InlineData("map-reduce", 3)]
     [InlineData("watch", 1)]
+    [Trait("Category", "Long")]
     public void A_query_waits_for_cold_pages_without_blocking_its_shard(string query, int nodes)
     {
         Start(query, nodes);
@@ -71,6 +72,7 @@ public sealed class PagedQueryTests
     [InlineData("documents")]
     [InlineData("series")]
     [InlineData("map-reduce")]
+    [Trait("Category", "Long")]
     public void Other_replicas_supply_pages_that_the_local_replica_cannot_read(string query)
     {
         Start(query, nodes: 3);

@@ -47,6 +47,7 @@ public sealed partial class PendingFormTests
     [InlineData(Form.Paged, 1, 4)]
     [InlineData(Form.Paged, 3, 5)]
     [InlineData(Form.Paged, 3, 6)]
+    [Trait("Category", "Long")]
     public void Replies_do_not_depend_on_the_form(Form form, int nodes, int seed)
     {
         Start(form, nodes, seed, ClusterLevel.Newest);

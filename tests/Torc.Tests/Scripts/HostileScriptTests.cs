@@ -30,6 +30,7 @@ public sealed class HostileScriptTests
     [InlineData("local s = string.rep('1', 4e6) while not tonumber(s) do end")]
     [InlineData("local t = {} for i = 1, 1e5 do t[i] = i end for i = 1, 1e5 do t[i] = nil end while not next(t) do end")]
     [InlineData("local t = {} for i = 0, 4e4 do t[string.char(i % 256, i / 256) .. string.rep('x', 98)] = i end while true do local x = t['x'] end")]
+    [Trait("Category", "Long")]
     public void An_infinite_loop_hits_a_limit(string script) => ShouldFail(script, "took too many steps", "not enough memory");
 
     [Theory]

@@ -24,6 +24,7 @@ public sealed class SyncJournalTests
     [InlineData(1, false)]
     [InlineData(2, false)]
     [InlineData(3, true)]
+    [Trait("Category", "Long")]
     public void A_power_loss_at_any_disk_operation_loses_no_durable_write(ulong seed, bool isEncrypted)
     {
         using var node = new JournaledLogs(seed, isEncrypted, Defect.None);

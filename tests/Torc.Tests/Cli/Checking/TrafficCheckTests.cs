@@ -148,6 +148,7 @@ public sealed class TrafficCheckTests : IDisposable
     ]).ShouldBeEmpty();
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Scripts_and_subscriptions_that_may_exceed_a_limit_are_found()
     {
         string third = new('a', 22 << 20);

@@ -77,6 +77,7 @@ public sealed class VectorSetTests(ITestOutputHelper output)
     [Theory]
     [InlineData("NOQUANT", 0.98)]
     [InlineData("Q8", 0.9)]
+    [Trait("Category", "Long")]
     public void Recall_stays_high_and_space_levels_off_under_churn(string quantization, double recallMin)
     {
         const int Count = 1_500;

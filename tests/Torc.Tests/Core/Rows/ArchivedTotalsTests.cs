@@ -17,6 +17,7 @@ public sealed class ArchivedTotalsTests
     private const int NodeCount = 3, Seeds = 400;
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Archiving_never_changes_the_value() =>
         Enumerable.Range(0, Seeds).Where(static seed => !EndsCorrectly(seed, awaitsWatermark: true)).ShouldBeEmpty();
 

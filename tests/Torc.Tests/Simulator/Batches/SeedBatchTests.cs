@@ -30,6 +30,7 @@ public sealed class SeedBatchTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void A_mix_without_time_runs_each_kind_once_and_prints_the_options_that_replay_a_run()
     {
         RunKind[] kinds = RunKinds.Of("topology");

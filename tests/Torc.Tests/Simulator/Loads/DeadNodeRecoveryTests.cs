@@ -5,6 +5,7 @@ namespace Torc.Tests.Simulator.Loads;
 public sealed class DeadNodeRecoveryTests
 {
     [Fact]
+    [Trait("Category", "Long")]
     public void A_larger_cluster_recovers_the_same_data_faster_and_from_all_four_neighbors()
     {
         RecoveryResult small = RecoveryRun.Measure(nodes: 6, seed: 1, rowsPerNode: 2_000);

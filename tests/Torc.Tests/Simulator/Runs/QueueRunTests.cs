@@ -31,6 +31,7 @@ public sealed class QueueRunTests
     [InlineData(5, 1, false)]
     [InlineData(5, 1, true)]
     [InlineData(3, 4, false)]
+    [Trait("Category", "Long")]
     public void Thirty_clients_that_move_jobs_between_large_lists_wait_half_a_second_at_most(
         int nodes, int shards, bool isTagged)
     {

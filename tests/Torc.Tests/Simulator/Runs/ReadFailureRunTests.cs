@@ -10,6 +10,7 @@ public sealed class ReadFailureRunTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
+    [Trait("Category", "Long")]
     public void Bursts_of_read_errors_around_power_failures_lose_no_write(int replicas)
     {
         var settings = new RunSettings

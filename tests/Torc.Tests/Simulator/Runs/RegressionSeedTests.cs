@@ -11,6 +11,7 @@ public sealed class RegressionSeedTests
     [InlineData(130_531, "--healthy --minutes 0.3")]
     // After a restart, a scan finds a tombstone while a watermark is being agreed.
     [InlineData(130_759, "--only-transactions --nodes 5 --shards 3 --no-paging --minutes 0.5")]
+    [Trait("Category", "Long")]
     public void The_run_breaks_no_invariant(ulong seed, string options)
     {
         RunResult result = SimulationRun.Run(CommandLine.TryParse(options.Split(' '), out _)!.PlanOf(seed));

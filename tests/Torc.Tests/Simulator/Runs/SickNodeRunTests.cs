@@ -24,6 +24,7 @@ public sealed class SickNodeRunTests
     [InlineData(185, SickNodeFault.HungDisk, 2, 1)]
     [InlineData(187, SickNodeFault.Frozen, 1, 4)]
     [InlineData(364, SickNodeFault.Distant, 1, 3)]
+    [Trait("Category", "Long")]
     public void Racing_SETs_on_five_nodes_do_not_wait_for_a_sick_node(
         ulong seed, SickNodeFault fault, int shards, int sickNode)
     {

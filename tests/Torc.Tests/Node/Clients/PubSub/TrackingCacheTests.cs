@@ -25,6 +25,7 @@ public sealed class TrackingCacheTests
     [InlineData(8, false, true)]
     [InlineData(9, true, true)]
     [InlineData(10, true, true)]
+    [Trait("Category", "Long")]
     public void No_client_caches_a_stale_value(int seed, bool isBroadcast, bool isNoLoop = false)
     {
         var random = new SeededRandom((ulong)seed);

@@ -108,6 +108,7 @@ public sealed class StreamedReplyTests
 
     [Theory]
     [MemberData(nameof(Values))]
+    [Trait("Category", "Long")]
     public void A_slow_client_gets_one_version_while_the_value_is_renamed_and_evicted(ValueForm form, string type)
     {
         var cluster = new StreamingCluster(form, nodes: 3);

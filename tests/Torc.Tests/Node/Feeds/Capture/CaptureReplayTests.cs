@@ -79,6 +79,7 @@ public sealed class CaptureReplayTests
 
     [Theory]
     [MemberData(nameof(Runs))]
+    [Trait("Category", "Long")]
     public void Entries_rebuild_the_keys_and_replies_do_not_change(int nodes, string size, int seed)
     {
         var random = new SeededRandom((ulong)seed);

@@ -24,6 +24,7 @@ public sealed class OverwrittenChunksTests
     [InlineData(320_000, 1, "SET key {0} EX 100")]
     [InlineData(320_000, 1, "SET key {0}", "EXPIRE key 100")]
     [InlineData(320_000, 1, "SET key{1} {0} PX 30")]
+    [Trait("Category", "Long")]
     public void The_disk_rule_holds(int valueBytes, int nodes, params string[] commands)
     {
         LoopCluster cluster = ScaledCluster.Of(nodes, isPaged: false);

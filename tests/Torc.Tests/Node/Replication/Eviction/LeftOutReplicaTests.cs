@@ -41,6 +41,7 @@ public sealed class LeftOutReplicaTests
 
     [Theory]
     [MemberData(nameof(QueriesAtBothNodes))]
+    [Trait("Category", "Long")]
     public void A_query_shows_no_deleted_key(string query, int node)
     {
         CollectWithoutNode(nodes: 3, query);

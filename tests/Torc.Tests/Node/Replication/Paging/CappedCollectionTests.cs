@@ -28,6 +28,7 @@ public sealed class CappedCollectionTests
     /// <summary>Of three nodes, one is down.</summary>
     [Theory]
     [MemberData(nameof(Loads))]
+    [Trait("Category", "Long")]
     public void The_disk_levels_off_while_the_writes_last(string kind, bool isPaged, int nodes)
     {
         LoopCluster cluster = ScaledCluster.Of(nodes, isPaged);

@@ -206,6 +206,7 @@ public sealed class HandoverTests
     [InlineData("record")]
     [InlineData("chunked")]
     [InlineData("paged")]
+    [Trait("Category", "Long")]
     public void Storage_levels_off_while_a_value_is_rebuilt_and_published(string form)
     {
         LoopCluster cluster = Open(3, form);

@@ -46,6 +46,7 @@ public sealed class LongCommandTests
 
     [Theory]
     [MemberData(nameof(Commands))]
+    [Trait("Category", "Long")]
     public void A_long_command_lets_other_keys_be_served_and_outlasts_the_timeout(string type, string command)
     {
         // A fourth node is not a replica of the key, so it forwards the command.

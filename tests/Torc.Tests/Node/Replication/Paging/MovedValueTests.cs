@@ -40,6 +40,7 @@ public sealed class MovedValueTests
     [InlineData(3, "chunked", "string", 11, 1)]
     [InlineData(1, "paged", "stream", 12, 1)]
     [InlineData(3, "paged", "zset", 13, 1)]
+    [Trait("Category", "Long")]
     public void Random_transactions_match_a_cluster_without_large_rows(
         int nodes, string form, string type, int seed, int partitions = 4)
     {

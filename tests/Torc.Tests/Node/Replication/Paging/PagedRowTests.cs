@@ -146,6 +146,7 @@ public sealed class PagedRowTests
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
+    [Trait("Category", "Long")]
     public void A_replica_that_was_down_fetches_only_the_tree_nodes_that_differ(int replicaIndex)
     {
         LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
@@ -210,6 +211,7 @@ public sealed class PagedRowTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void Unreadable_tree_nodes_on_a_sole_replica_fail_only_the_commands_that_need_them()
     {
         LoopCluster cluster = ChunkedCluster.Of(1, residentBytes: 1, paging: new PagingOptions());
@@ -229,6 +231,7 @@ public sealed class PagedRowTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public void An_unreadable_tree_node_fails_a_whole_script()
     {
         const string script = "redis.call('SET', 'state', 'done') "

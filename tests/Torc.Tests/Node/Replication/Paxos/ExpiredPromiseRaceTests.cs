@@ -58,6 +58,7 @@ public sealed class ExpiredPromiseRaceTests
 
     [Theory]
     [MemberData(nameof(Histories))]
+    [Trait("Category", "Long")]
     public void An_update_that_was_read_is_not_replaced_by_one_that_never_saw_it(
         string first, string second, string read, bool isOneRound, Spread spread)
     {

@@ -18,6 +18,7 @@ public sealed class WriteRaceCrashTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "Long")]
     public void The_set_is_acknowledged_and_takes_effect_once(bool usesOneRound)
     {
         List<string> violations = [];

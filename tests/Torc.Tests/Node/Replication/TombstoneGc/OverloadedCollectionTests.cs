@@ -44,6 +44,7 @@ public sealed class OverloadedCollectionTests
     [InlineData("SET key:# v PX 100", 64)]
     [InlineData("SET key:# v|DEL key:#", 64)]
     [InlineData("SET key:# v PX 100", 4)] // the lists overflow
+    [Trait("Category", "Long")]
     public void Writers_slow_down_to_the_rate_at_which_the_disk_reads_tombstones(string commands, int partitions)
     {
         LoopCluster cluster = OpenWithLittleMemory(AbsentNodePolicy.Auto, partitions);
