@@ -712,7 +712,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// <summary>Ends a read-only transaction, or commits one that writes with the legacy protocol.</summary>
     private void EndWithoutBatch()
     {
-        Release(_rows.Held.Where(static row => !row.IsToBeWritten));
+        TransactionRow[] onlyRead = [.. _rows.Held.Where(static row => !row.IsToBeWritten)];
+        Release(onlyRead);
         if (!_rows.ToBeWritten.Any())
         {
             _rows.Drop();
@@ -721,7 +722,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             return;
         }
         _phase = Phase.CommittingByPartition;
-        _legacyCommit = new LegacyCommit(_context, transaction.Now);
+        _legacyCommit = new LegacyCommit(_context, transaction.Now, hasReadOtherKeys: onlyRead.Length > 0);
         _legacyCommit.Begin(_rows.ToBeWritten);
         EndLegacyCommit(_legacyCommit);
     }

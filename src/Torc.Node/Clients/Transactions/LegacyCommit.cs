@@ -15,7 +15,13 @@ namespace Torc.Node.Clients.Transactions;
 /// the transaction can then run again. Otherwise the batch is sent once more, and the next coordinator writes it if its
 /// keys are unchanged since they were read.
 /// </remarks>
-internal sealed class LegacyCommit(PlanContext context, Instant now)
+/// <param name="context">The client's command.</param>
+/// <param name="now">The time at which the transaction ran.</param>
+/// <param name="hasReadOtherKeys">
+/// Whether the transaction has read keys that it does not write. Even one key is then committed as a batch, which can
+/// be dropped if another coordinator preempts it. A single-key write would be completed after those keys have changed.
+/// </param>
+internal sealed class LegacyCommit(PlanContext context, Instant now, bool hasReadOtherKeys)
 {
     /// <summary>
     /// The maximum size of a batch, which is also limited to half a log record. Larger changes are sent key by key.
@@ -80,9 +86,9 @@ internal sealed class LegacyCommit(PlanContext context, Instant now)
         {
             bool areManifests = rows.Key < 0;
             if (!areManifests && rows.Sum(static row => (long)row.Bytes + row.Key.Length) <= bytesMax)
-                _batches.Add(new Batch([.. rows], IsManifest: false));
+                _batches.Add(new Batch([.. rows], IsManifest: false, IsKeyWrite: rows.Count() == 1 && !hasReadOtherKeys));
             else
-                _batches.AddRange(rows.Select(row => new Batch([row], areManifests)));
+                _batches.AddRange(rows.Select(row => new Batch([row], areManifests, IsKeyWrite: true)));
         }
     }
 
@@ -123,7 +129,7 @@ internal sealed class LegacyCommit(PlanContext context, Instant now)
         _phase = phase;
         foreach (Batch batch in batches)
         {
-            Request request = batch.Rows is [var row] ? KeyRequest(row) : BatchRequest(batch.Rows);
+            Request request = batch.IsKeyWrite ? KeyRequest(batch.Rows[0]) : BatchRequest(batch.Rows);
             request.MayBeApplied = phase == Phase.WritingAgain; // the first attempt may have taken effect
             _inFlight.Add(context.Issue(request), batch);
         }
@@ -164,5 +170,5 @@ internal sealed class LegacyCommit(PlanContext context, Instant now)
     }
 
     /// <summary>Keys of one partition that are written atomically.</summary>
-    private sealed record Batch(TransactionRow[] Rows, bool IsManifest);
+    private sealed record Batch(TransactionRow[] Rows, bool IsManifest, bool IsKeyWrite);
 }

@@ -370,7 +370,9 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         _stamp = stamp;
         _sinceMicros = Shard.Now.MonotonicMicros;
         _renewsAllMicros = Shard.Deadline(RenewAllMs);
-        _isLarge = row.Large is not null && !FeedHold.NeedsFullRow(holdRequest);
+        // A recovery does not load the row first, so it may have a peer's manifest, on which no local patch can build.
+        bool keepsManifest = holdRequest.Owner is BatchRecovery && !row.IsLoaded;
+        _isLarge = row.Large is not null && !keepsManifest && !FeedHold.NeedsFullRow(holdRequest);
         _state = State.Locked;
         Shard.WriteCounts.CountHold();
         Register();

@@ -13,6 +13,7 @@ internal abstract class BatchOperation(ShardForLegacyCommits shard, LegacyBatch 
     : Operation(shard)
 {
     private readonly QuorumWrite _quorum = new();
+    private int _sends, _preemptions;
 
     protected ShardForLegacyCommits Shard { get; } = shard;
 
@@ -27,11 +28,15 @@ internal abstract class BatchOperation(ShardForLegacyCommits shard, LegacyBatch 
 
     protected abstract BatchStep Step { get; }
 
+    /// <summary>Whether the batch was sent only once, and all other replicas refused it for a newer promise.</summary>
+    protected bool IsPreemptedEverywhere => _sends == 1 && _preemptions == Map.MembersOf(batch.Partition).Length - 1;
+
     public override void OnWriteReply(ushort from, in WriteReply reply)
     {
         int replica = Map.MembersOf(batch.Partition).IndexOf(from);
         if (!IsSent || replica < 0 || (reply.Status == WriteStatus.NeedsFullRow && TrySendFullRows(from)))
             return;
+        _preemptions += reply.Status == WriteStatus.Promised ? 1 : 0;
         if (reply.Status == WriteStatus.Applied)
             Acknowledge(replica, from, reply.IsInSync);
         else
@@ -52,6 +57,7 @@ internal abstract class BatchOperation(ShardForLegacyCommits shard, LegacyBatch 
     protected void Send()
     {
         IsSent = true;
+        _sends++;
         ReadOnlySpan<ushort> replicas = Map.MembersOf(batch.Partition);
         // While a partition moves, the joint rule requires a quorum of both its old and its new replicas.
         _quorum.Begin(replicas.Length, JointRules.Of(Map, level, batch.Partition, Self));

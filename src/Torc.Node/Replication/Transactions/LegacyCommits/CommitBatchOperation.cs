@@ -144,12 +144,12 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
 
     protected override void OnDecided(bool isAcknowledged)
     {
-        if (!isAcknowledged)
-            GiveUp();
-        else if (_isCommitted)
+        if (isAcknowledged && _isCommitted)
             EndBatch();
-        else
+        else if (isAcknowledged)
             OnCommitted();
+        else if (!TryAbort())
+            GiveUp();
     }
 
     private void OnCommitted()
@@ -178,6 +178,22 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
         BatchRecovery.Send(Shard, BatchStep.End, Batch);
         Shard.LegacyBatches.Forget(Batch.Key);
         End();
+    }
+
+    /// <summary>
+    /// Drops a batch that only this node can have stored, so that the transaction runs again. Recovery would commit it,
+    /// although the coordinator that preempted it may have changed a key that the transaction only read.
+    /// </summary>
+    private bool TryAbort()
+    {
+        bool isOnlyCopy = IsPreemptedEverywhere && _request is { MayBeApplied: false, Owner: null }
+            && ReferenceEquals(Shard.LegacyBatches.Find(Batch.Key), Batch); // or a recovery has replaced it
+        if (!isOnlyCopy || !Shard.LegacyBatches.Forget(Batch.Key))
+            return false;
+        End();
+        Shard.Outbox.RequireDurable(Shard.Store.AppendedOffset); // otherwise a restart could recover the batch
+        Shard.Replies.Send(_request, "$-1\r\n"u8, refused: false);
+        return true;
     }
 
     /// <summary>

@@ -239,17 +239,20 @@ internal sealed class PendingBatches(ShardForLegacyCommits shard)
     }
 
     /// <summary>Removes a batch that has finished or never committed, and resumes its waiters.</summary>
-    public void Forget(LegacyBatchKey id)
+    /// <returns>False if the log has refused the delete, which is then retried.</returns>
+    public bool Forget(LegacyBatchKey id)
     {
         if (!_batches.Remove(id, out PendingBatch? pending))
-            return;
+            return true;
         Unlink(pending);
-        if (!TryForget(pending.Slot))
+        bool isLogged = TryForget(pending.Slot);
+        if (!isLogged)
             _toForget.Add(pending.Slot);
         foreach (BatchEntry entry in pending.Batch.Entries)
             shard.Queues.Resume(entry.DbKeyHash, WaitReason.LegacyBatch);
         foreach (IResumable waiter in pending.TakeWaiting())
             waiter.Resume(null);
+        return isLogged;
     }
 
     /// <summary>Records the end of an attempt to finish a batch.</summary>
