@@ -722,7 +722,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             return;
         }
         _phase = Phase.CommittingByPartition;
-        _legacyCommit = new LegacyCommit(_context, transaction.Now, hasReadOtherKeys: onlyRead.Length > 0);
+        // Full replicas refuse a batch, although they accept a single write that frees space.
+        bool dependsOnReads = onlyRead.Length > 0 && _rows.ToBeWritten.Any(static row => row.IsChanged);
+        _legacyCommit = new LegacyCommit(_context, transaction.Now, dependsOnReads && !Session.View.HasFullPeer);
         _legacyCommit.Begin(_rows.ToBeWritten);
         EndLegacyCommit(_legacyCommit);
     }

@@ -17,11 +17,11 @@ namespace Torc.Node.Clients.Transactions;
 /// </remarks>
 /// <param name="context">The client's command.</param>
 /// <param name="now">The time at which the transaction ran.</param>
-/// <param name="hasReadOtherKeys">
-/// Whether the transaction has read keys that it does not write. Even one key is then committed as a batch, which can
-/// be dropped if another coordinator preempts it. A single-key write would be completed after those keys have changed.
+/// <param name="alwaysBatches">
+/// Whether to commit even one key as a batch, which can be dropped if another coordinator preempts it. A single-key
+/// write would be completed instead, perhaps after a key that the transaction only read has changed.
 /// </param>
-internal sealed class LegacyCommit(PlanContext context, Instant now, bool hasReadOtherKeys)
+internal sealed class LegacyCommit(PlanContext context, Instant now, bool alwaysBatches)
 {
     /// <summary>
     /// The maximum size of a batch, which is also limited to half a log record. Larger changes are sent key by key.
@@ -86,7 +86,7 @@ internal sealed class LegacyCommit(PlanContext context, Instant now, bool hasRea
         {
             bool areManifests = rows.Key < 0;
             if (!areManifests && rows.Sum(static row => (long)row.Bytes + row.Key.Length) <= bytesMax)
-                _batches.Add(new Batch([.. rows], IsManifest: false, IsKeyWrite: rows.Count() == 1 && !hasReadOtherKeys));
+                _batches.Add(new Batch([.. rows], IsManifest: false, IsKeyWrite: rows.Count() == 1 && !alwaysBatches));
             else
                 _batches.AddRange(rows.Select(row => new Batch([row], areManifests, IsKeyWrite: true)));
         }

@@ -13,7 +13,7 @@ internal abstract class BatchOperation(ShardForLegacyCommits shard, LegacyBatch 
     : Operation(shard)
 {
     private readonly QuorumWrite _quorum = new();
-    private int _sends, _preemptions;
+    private int _sends, _recipients, _preemptions;
 
     protected ShardForLegacyCommits Shard { get; } = shard;
 
@@ -28,8 +28,8 @@ internal abstract class BatchOperation(ShardForLegacyCommits shard, LegacyBatch 
 
     protected abstract BatchStep Step { get; }
 
-    /// <summary>Whether the batch was sent only once, and all other replicas refused it for a newer promise.</summary>
-    protected bool IsPreemptedEverywhere => _sends == 1 && _preemptions == Map.MembersOf(batch.Partition).Length - 1;
+    /// <summary>Whether the batch was sent only once, and all its recipients refused it for a newer promise.</summary>
+    protected bool IsPreemptedEverywhere => _sends == 1 && _preemptions > 0 && _preemptions == _recipients;
 
     public override void OnWriteReply(ushort from, in WriteReply reply)
     {
@@ -64,11 +64,18 @@ internal abstract class BatchOperation(ShardForLegacyCommits shard, LegacyBatch 
         for (int replica = 0; replica < replicas.Length; replica++)
         {
             if (replicas[replica] == Self)
+            {
                 Acknowledge(replica, Self, Shard.IsInSync(batch.Partition));
+            }
             else if (!Shard.View.IsUp(replicas[replica]))
+            {
                 _quorum.Fail(replica);
+            }
             else
+            {
+                _recipients++;
                 LegacyBatchMessage.Write(Shard.Outbox.Immediate(replicas[replica]), Id, Step, batch);
+            }
         }
         Decide();
     }
