@@ -42,8 +42,8 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> Ca
 
     public bool IsSick => Sickness != Sickness.None && !IsSicknessAdvisory;
 
-    /// <summary>Whether requests should not wait for the member, because it has stopped answering or is sick.</summary>
-    public bool IsStalled => Responsiveness == Responsiveness.Stalled || IsSick;
+    /// <summary>Whether requests should not wait for the member, because it is silent, lagging or sick.</summary>
+    public bool IsStalled => Responsiveness is Responsiveness.Stalled or Responsiveness.Lagging || IsSick;
 
     /// <summary>Whether the member should get no new work that another can do.</summary>
     public bool IsAvoided => Responsiveness != Responsiveness.Responsive || IsSick;
@@ -88,7 +88,7 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> Ca
     {
         Responsiveness.Stalled => PenaltyMax,
         _ when (Sickness & Sickness.HungDisk) != 0 => PenaltyMax,
-        Responsiveness.Recovering => Math.Max(ReportedPenalty, 1),
+        Responsiveness.Recovering or Responsiveness.Lagging => Math.Max(ReportedPenalty, 1),
         _ => ReportedPenalty,
     };
 
@@ -254,7 +254,7 @@ public sealed class ClusterView(
     /// </summary>
     public bool IsAlive(ushort node) => node == Self || PeerOf(node) is { IsAlive: true };
 
-    /// <summary>Whether a peer has stopped answering or is sick. It may still count as up.</summary>
+    /// <summary>Whether a peer is silent, lagging or sick. It may still count as up.</summary>
     public bool IsStalled(ushort node) => node != Self && PeerOf(node) is { IsStalled: true };
 
     /// <summary>Whether a peer reports a sync that does not return, which holds back all its answers.</summary>

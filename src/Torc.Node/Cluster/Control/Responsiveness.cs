@@ -10,4 +10,10 @@ public enum Responsiveness
 
     /// <summary>The peer answers again, but gets no new work until it has worked off its backlog.</summary>
     Recovering,
+
+    /// <summary>
+    /// The peer answers again, but late. Requests still do not wait for it, because it may have become distant, which
+    /// it needs over a second to find out and report.
+    /// </summary>
+    Lagging,
 }

@@ -186,12 +186,17 @@ internal sealed class StallDetector(NodeOptions options)
         if (peer.State == Responsiveness.Stalled)
         {
             if (peer.AnsweredMicros >= _lastTickMicros)
-                peer.State = Responsiveness.Recovering;
+                peer.State = StateAfterStall(peer, nowMicros);
             peer.SlowMicros = nowMicros;
         }
         else if (HasTimedOut(peer) && HasWitness(peer))
         {
             peer.State = Responsiveness.Stalled;
+        }
+        else if (peer.State == Responsiveness.Lagging)
+        {
+            peer.State = StateAfterStall(peer, nowMicros);
+            peer.SlowMicros = nowMicros;
         }
         else if (peer.IsPinged && nowMicros - peer.PingedMicros >= TimeoutOf(peer))
         {
@@ -204,6 +209,15 @@ internal sealed class StallDetector(NodeOptions options)
     }
 
     private long TimeoutOf(Peer peer) => _stallMicros + (2 * peer.RoundTripMicros);
+
+    /// <summary>Late answers are the peer's fault only if another peer is prompt.</summary>
+    private Responsiveness StateAfterStall(Peer peer, long nowMicros) =>
+        !IsPrompt(peer, nowMicros) && _linked.Exists(other => other.RoundTripMicros > 0 && IsPrompt(other, nowMicros))
+            ? Responsiveness.Lagging
+            : Responsiveness.Recovering;
+
+    private bool IsPrompt(Peer peer, long nowMicros) =>
+        Math.Max(peer.LatestRoundTripMicros, peer.IsPinged ? nowMicros - peer.PingedMicros : 0) < TimeoutOf(peer);
 
     private bool IsSuspect(Peer peer) =>
         peer is { IsPinged: true, RoundTripMicros: > 0 } && peer.SilentMicros >= TimeoutOf(peer) / 2;

@@ -569,6 +569,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         AbandonAttempt();
         if (!MayCoordinate || Router.HandsOver(Shard.View, Request))
             OnCannotCoordinate();
+        else if (hasRival && !PlainVersion.IsNone && Shard.View.IsDistant(Shard.View.Self))
+            // A plain write cannot be handed over. It would lose every race, and delay the key's other commands.
+            AnswerUnknown("this node is too far from the others to finish a write of a busy key");
         else if (++_attempts % AttemptsAtOnceMax == 0)
             Wait();
         else

@@ -15,7 +15,7 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
     /// <summary>
     /// Whether a message may make this replica and its sender part of one quorum (<see cref="Paxos.PeerContacts"/>). A
     /// sick node keeps sending messages that do not: its clients' commands, answers that come after their operation has
-    /// ended, and the comparisons and requests with which it repairs its replicas.
+    /// ended, periodic reports, and the comparisons and requests with which it repairs its replicas.
     /// </summary>
     public bool MayFormQuorum(in PeerMessage message)
     {
@@ -27,6 +27,8 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                 or PeerMessageKind.ForwardReply or PeerMessageKind.RowWanted or PeerMessageKind.List
                 or PeerMessageKind.ListReply or PeerMessageKind.PauseEnded
                 or PeerMessageKind.Digests or PeerMessageKind.DigestsReply
+                or PeerMessageKind.UntaggedKeys or PeerMessageKind.OutboxReport
+                or PeerMessageKind.SeriesSurvey or PeerMessageKind.SeriesSurveyReply
                 or (>= PeerMessageKind.TreeRoots and <= PeerMessageKind.TreeNodesReply) => false,
             PeerMessageKind.WriteReply or PeerMessageKind.ReadReply or PeerMessageKind.ProposalRefusal =>
                 shard.Operations.Find(body.ReadUInt64()) is not null,

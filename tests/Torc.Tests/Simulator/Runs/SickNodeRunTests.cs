@@ -19,11 +19,24 @@ public sealed class SickNodeRunTests
         result.Violations.ShouldBeEmpty(result.Report());
     }
 
+    /// <summary>With this seed, an INCR races with a SET just before the node reports that it is distant.</summary>
+    [Fact]
+    [Trait("Category", "Long")]
+    public void A_race_does_not_wait_for_a_distant_node_that_has_not_reported_its_sickness()
+    {
+        SickNodeResult result = SickNodeRun.Run(SickNodePlan.Draw(1156));
+
+        result.Violations.ShouldBeEmpty(result.Report());
+    }
+
     /// <summary>Two of five nodes forward each key's SETs, and combine the answers of its replicas.</summary>
     [Theory]
-    [InlineData(185, SickNodeFault.HungDisk, 2, 1)]
+    [InlineData(183, SickNodeFault.HungDisk, 2, 1)]
+    [InlineData(186, SickNodeFault.HungDisk, 2, 1)]
     [InlineData(187, SickNodeFault.Frozen, 1, 4)]
     [InlineData(364, SickNodeFault.Distant, 1, 3)]
+    [InlineData(1112, SickNodeFault.Distant, 2, 1)]
+    [InlineData(1216, SickNodeFault.Distant, 2, 1)]
     [Trait("Category", "Long")]
     public void Racing_SETs_on_five_nodes_do_not_wait_for_a_sick_node(
         ulong seed, SickNodeFault fault, int shards, int sickNode)

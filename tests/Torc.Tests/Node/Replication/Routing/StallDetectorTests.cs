@@ -31,6 +31,24 @@ public sealed class StallDetectorTests
     }
 
     [Fact]
+    public void Requests_do_not_wait_for_a_peer_that_answers_again_until_its_answers_are_prompt()
+    {
+        _cluster.Cut(2, 0);
+        _cluster[0].Call("SET", "k", "v").ShouldBe("+OK");
+        _cluster.Elapse(400);
+        _cluster.Heal(2, 0);
+        _cluster.Run();
+        _cluster.Cut(2, 0);
+        _cluster.Elapse(60);
+        View.IsSilent(2).ShouldBeFalse();
+        View.IsStalled(2).ShouldBeTrue();
+
+        _cluster.Heal(2, 0);
+        _cluster.Elapse(60);
+        View.IsStalled(2).ShouldBeFalse();
+    }
+
+    [Fact]
     public void An_isolated_node_does_not_mark_its_peers_as_stalled()
     {
         _cluster.Cut(1, 0);
