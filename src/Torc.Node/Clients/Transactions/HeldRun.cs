@@ -724,7 +724,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         _phase = Phase.CommittingByPartition;
         // Full replicas refuse a batch, although they accept a single write that frees space.
         bool dependsOnReads = onlyRead.Length > 0 && _rows.ToBeWritten.Any(static row => row.IsChanged);
-        _legacyCommit = new LegacyCommit(_context, transaction.Now, dependsOnReads && !Session.View.HasFullPeer);
+        bool isAnyNodeFull = Session.View.Peers.Any(static peer => peer.HasFullDisk);
+        _legacyCommit = new LegacyCommit(_context, transaction.Now, alwaysBatches: dependsOnReads && !isAnyNodeFull);
         _legacyCommit.Begin(_rows.ToBeWritten);
         EndLegacyCommit(_legacyCommit);
     }

@@ -154,7 +154,7 @@ public sealed class ClusterView(
     /// <summary>Whether any other member has reported that it is out of space.</summary>
     public bool HasFullPeer { get; } = peers.Any(peer => peer.HasFullDisk && peer.Node.Id != self);
 
-    /// <summary>Whether any peer that is up has stopped answering or is sick.</summary>
+    /// <summary>Whether any peer that is up is silent, lagging or sick.</summary>
     public bool HasStalledPeer { get; } =
         peers.Any(peer => peer is { IsUp: true, IsStalled: true } && peer.Node.Id != self);
 

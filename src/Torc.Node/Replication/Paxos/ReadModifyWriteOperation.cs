@@ -138,6 +138,14 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     public override bool IsStarving => _attempts >= StarvingAttemptsMin && Map.Level >= ClusterLevel.RememberedWrites;
 
+    /// <summary>
+    /// Whether this is a plain write that began here, although new ones now go elsewhere because this node is distant.
+    /// It would lose every race for a busy key, and each attempt would delay the key's other commands.
+    /// </summary>
+    private bool IsStrandedPlainWrite => !PlainVersion.IsNone && Shard.View.IsDistant(Shard.View.Self)
+        && Router.Coordinator(Shard.View, CommandKind.Write, _partition, isSelfInSync: true, Request.HasLocalLevel)
+        != Shard.View.Self;
+
     private bool IsRead => Request.Kind == CommandKind.Read;
 
     /// <summary>
@@ -569,8 +577,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         AbandonAttempt();
         if (!MayCoordinate || Router.HandsOver(Shard.View, Request))
             OnCannotCoordinate();
-        else if (hasRival && !PlainVersion.IsNone && Shard.View.IsDistant(Shard.View.Self))
-            // A plain write cannot be handed over. It would lose every race, and delay the key's other commands.
+        else if (hasRival && IsStrandedPlainWrite)
             AnswerUnknown("this node is too far from the others to finish a write of a busy key");
         else if (++_attempts % AttemptsAtOnceMax == 0)
             Wait();
