@@ -46,6 +46,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     private ushort _origin;
     private State _state;
     private bool _isFromPeer, _isAwaiting;
+    private bool _isWokenEarly; // a blocked client has been woken, but has not had the key since
     private bool _isLarge; // the row is large and stored locally, so only its header is copied
     private FeedHold _feed; // extra state for a key that a change feed covers
     private RecordSplit _split;
@@ -267,6 +268,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     {
         _state = State.Acquiring;
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+        _isWokenEarly = entry != KeyGate.Entry.Entered;
         _claim.ClaimOrRenew(Request); // otherwise a newer client could take the element on another replica
         if (entry == KeyGate.Entry.Entered)
             Start();
@@ -284,7 +286,7 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
         _state = State.Acquiring;
         _sinceMicros = Shard.Now.MonotonicMicros;
         _stamp = Version.None;
-        _isAwaiting = false;
+        _isAwaiting = _isWokenEarly = false;
         _feed.EarlierReply = null;
         _split = default;
     }
@@ -293,6 +295,10 @@ internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperat
     {
         if (!Shard.KeyGate.Acquire(this))
             return;
+        // A timeout would cost the client its place, so its wait for the previous client does not count.
+        if (_isWokenEarly)
+            DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+        _isWokenEarly = false;
         HoldId = HoldCommands.HoldIdOf(Request);
         _isFromPeer = Request.Session is null;
         _origin = Request.OriginNode;

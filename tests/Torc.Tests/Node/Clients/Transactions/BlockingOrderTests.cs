@@ -53,6 +53,35 @@ public sealed class BlockingOrderTests
         stage[Lagging].TakeOutput().ShouldBe("*2 $1 q $1 b");
     }
 
+    /// <summary>
+    /// A client is woken while the previous one still holds the key. Each of them needs less than the timeout, but
+    /// together they need more.
+    /// </summary>
+    [Theory]
+    [InlineData(140)]
+    [InlineData(160)]
+    [InlineData(180)]
+    [InlineData(200)]
+    public void A_woken_client_does_not_lose_its_place_by_waiting_for_the_previous_one(int timeoutMs)
+    {
+        var cluster = new LoopCluster(7, shards: 1, options: new NodeOptions { OperationTimeoutMs = timeoutMs });
+        ushort[] replicas = cluster[0].ReplicasOf("q");
+        LoopNode[] clients = [.. Enumerable.Range(0, 7).Except(replicas.Select(static node => (int)node))
+            .Select(node => cluster[node])];
+        foreach (LoopNode client in clients)
+        {
+            client.Call("BLPOP", "q", "0").ShouldBeEmpty();
+            cluster.Elapse(20);
+        }
+
+        cluster[replicas[0]].Send("RPUSH", "q", "a", "b", "c", "d");
+        for (int hop = 0; hop < 100; hop++)
+            cluster.ElapseOneHop(20);
+
+        clients.Select(static client => client.TakeOutput())
+            .ShouldBe(["*2 $1 q $1 a", "*2 $1 q $1 b", "*2 $1 q $1 c", "*2 $1 q $1 d"]);
+    }
+
     /// <summary>The first client's wait has expired, and its renewal has come a number of message delays.</summary>
     [Theory]
     [InlineData(0)]
