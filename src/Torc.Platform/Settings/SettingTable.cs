@@ -188,7 +188,7 @@ public static class SettingTable
 
     public static readonly Setting<SwitchChoice> SloppyQuorum = Choice(Requests, "sloppy-quorum", SwitchChoice.On,
         "Whether hints count toward the consistency level of a plain write below ALL when too few replicas are "
-        + "reachable. Use the same value on all first nodes.",
+        + "reachable. Use the same value on all first nodes. Later, change it for each database with 'torc database'.",
         ("on", SwitchChoice.On), ("off", SwitchChoice.Off))
         with
     { HowToChange = "the cluster has stored its own value since it was created; change it with 'torc database'" };
