@@ -305,6 +305,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             RewriteAndRetry(row);
         else if (_earlier == EarlierOutcome.NoneBelowCheck && _outcomeCheck.HasSilenceEnded)
             RetryAbove(_promise); // without the check's promise, its result no longer counts
+        else if (WouldRepeatFeedVersion(row))
+            RetryAbove(_promise);
         else if (!IsKnownUncommitted && MayHaveLostAttempt(row))
             CheckOutcome();
         else if (WouldRewriteRemoteRow(row))
@@ -314,6 +316,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         else if (!TryDelegateExpiry(row))
             OnReady(row, _promise);
     }
+
+    /// <summary>
+    /// Whether the promise is above the row only because of its actor. The versions in a feed contain just the
+    /// timestamp, so the next change of a covered key needs a greater one.
+    /// </summary>
+    private bool WouldRepeatFeedVersion(in RowView row) =>
+        row.MaxVersion.Stamp == _promise.Stamp && Map.Feeds.Covers(Request.Keyspace, Request.Key);
 
     /// <summary>
     /// Whether a read would have to write back a row from another data center of an active-active database. The new
