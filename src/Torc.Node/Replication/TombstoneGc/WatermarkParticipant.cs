@@ -82,7 +82,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     public bool LeavesOut(ushort partition, ushort node) =>
         _closed.TryGetValue(partition, out Closing? closed) && closed.LeftOut.Contains(node);
 
-    /// <summary>Returns whether the node has been down ever since the latest agreement left it out.</summary>
+    /// <summary>Returns whether the node has been down ever since the latest Close request left it out.</summary>
     public bool HasStayedAway(ushort partition, ushort node) =>
         LeavesOut(partition, node) && shard.Hints.IsDownSince(node, _closed[partition].Micros + 1);
 
@@ -165,6 +165,10 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         if (isReplica && !(_closed.GetValueOrDefault(partition)?.Stamp >= stamp))
             _closed[partition] = new Closing(
                 stamp, shard.Tombstones.Lists.EndOf(partition), leftOut, shard.Now.MonotonicMicros);
+        // This replica may see a left-out node go down only after the first request. Unless a repeated request counts
+        // for HasStayedAway, the replica keeps sending hints for that node, and the Close step keeps waiting for them.
+        else if (earlier?.Stamp == stamp)
+            _closed[partition] = earlier with { Micros = shard.Now.MonotonicMicros };
         return WatermarkAnswer.Done;
     }
 
@@ -283,7 +287,8 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     }
 
     /// <summary>
-    /// The state at the Close step. Tombstones that are listed after ListEnd must wait for the next watermark.
+    /// The state at the Close step. Tombstones that are listed after ListEnd must wait for the next watermark. Micros
+    /// is the time of the latest request for that step.
     /// </summary>
     private sealed record Closing(ulong Stamp, long ListEnd, ushort[] LeftOut, long Micros);
 

@@ -11,6 +11,8 @@ public sealed class RegressionSeedTests
     [InlineData(130_531, "--healthy --minutes 0.3")]
     // After a restart, a scan finds a tombstone while a watermark is being agreed.
     [InlineData(130_759, "--only-transactions --nodes 5 --shards 3 --no-paging --minutes 0.5")]
+    // A replica closes a watermark that leaves out a node before it has seen that node go down.
+    [InlineData(179_955_690_000_086, "--absence --minutes 0.6")]
     [Trait("Category", "Long")]
     public void The_run_breaks_no_invariant(ulong seed, string options)
     {
