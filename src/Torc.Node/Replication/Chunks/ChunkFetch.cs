@@ -39,11 +39,15 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? 
     /// </summary>
     private const int WaitingBytesMax = 16 << 20;
 
+    private readonly long _longAfterMicros = owner.Shard.Deadline(ChunkSweep.IntervalMs);
     private long _waitingBytes;
     private bool _hasAll;
 
     /// <summary>Whether chunks are still missing, so that work waiting for the row need not retry yet.</summary>
     public bool IsTransferring => !IsOver && !_hasAll;
+
+    /// <summary>Whether the fetch has run for longer than the time between two sweeps.</summary>
+    public bool IsLong => Shard.Now.MonotonicMicros > _longAfterMicros;
 
     /// <summary>The key is in an active-active database, and this fetch has had to ask another data center.</summary>
     public bool IsRemote { get; private set; }

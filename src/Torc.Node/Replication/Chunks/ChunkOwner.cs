@@ -68,6 +68,12 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
     /// </summary>
     public bool IsCheckpointing => IsRunning<RowCheckpoint>() || IsRunning<TreeCheckpoint>();
 
+    /// <summary>
+    /// Whether a long fetch keeps the key from being swept. Its garbage must then not slow down the store's writers,
+    /// because the fetch is one of them, and would wait for space that is freed only after it has ended.
+    /// </summary>
+    public bool HasLongFetch => _tasks.Exists(static task => task is ChunkFetch { IsOver: false, IsLong: true });
+
     ChunkOwner IChunkStore.Owner => this;
 
     bool IChunkStore.HoldsTreeNodes => false;

@@ -59,6 +59,8 @@ internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : Pending
     private IEnumerable<PendingIoWait> Sweep(ChunkOwner owner)
     {
         owner.Readers.Prune();
+        if (owner.HasLongFetch)
+            owner.Garbage.Postpone();
         while (!Shard.Chunks.Table.TryRemoveUnreadableRecord(owner, CompletedRead, out ColdRead? cold))
         {
             if (cold is null)

@@ -28,6 +28,13 @@ internal sealed class GarbageShare(ShardForChunks shard)
         }
     }
 
+    /// <summary>Counts the released bytes with the journal, because they cannot be freed soon after all.</summary>
+    public void Postpone()
+    {
+        JournalBytes += ReleasedBytes;
+        ReleasedBytes = 0;
+    }
+
     public void Clear()
     {
         JournalBytes = 0;

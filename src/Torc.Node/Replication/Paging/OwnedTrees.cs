@@ -123,7 +123,8 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     }
 
     /// <summary>Reports the garbage to the store, unless writers would gain nothing by waiting for it.</summary>
-    public void ReportGarbage() => _garbage.ReleasedBytes = IsWorthSweeping && !IsInUse ? GarbageBytes : 0;
+    public void ReportGarbage() =>
+        _garbage.ReleasedBytes = IsWorthSweeping && !IsInUse && !owner.HasLongFetch ? GarbageBytes : 0;
 
     public bool HasComplete(TreeRoots roots) => Leases.Exists(lease => lease.IsComplete && lease.Roots == roots);
 

@@ -94,6 +94,48 @@ public sealed class PagedReplicaTests
         cluster.RowOf(away, "h")!.Count.ShouldBe(100_002);
     }
 
+    /// <summary>
+    /// The first catch-up replaces the replica's row, whose garbage cannot be swept until the second has ended. The
+    /// second takes about ten seconds at the repair rate.
+    /// </summary>
+    [Theory]
+    [InlineData(true, 6_000)]
+    [InlineData(false, 1_000)]
+    public void A_fetch_is_not_throttled_by_the_garbage_of_its_own_key(bool isPaged, int kilobytes)
+    {
+        LoopCluster cluster = ScaledCluster.Of(3, isPaged, repairBytesPerSecond: kilobytes * 50L);
+        int away = cluster[0].ReplicasOf("l").Last(static node => node != 0), pushed = 0;
+        PushKilobytes(kilobytes);
+        cluster.Elapse(90_000); // until the garbage of loading is gone
+        cluster.Kill(away);
+        if (!isPaged) // replaced trees count as garbage even if they are shared, but chunks do not
+            cluster.Await("DEL l").ShouldBe(":1");
+        PushKilobytes(50);
+        cluster.RestartLinks(away);
+        cluster.Elapse(1_500);
+
+        cluster.Kill(away);
+        PushKilobytes(kilobytes / 2); // within the garbage's grace period
+        cluster.RestartLinks(away);
+        cluster.Elapse(6_000);
+        long releasedBytes = cluster.StoreOf(away).RetainedGarbage.ReleasedBytes;
+        cluster.Elapse(30_000);
+
+        cluster.RowOf(away, "l")!.Count.ShouldBe(cluster.RowOf(0, "l")!.Count);
+        releasedBytes.ShouldBe(0);
+        cluster.StoreOf(away).Statistics.LiveBytes.ShouldBeLessThan(cluster.RowOf(0, "l")!.Length * 3L / 2);
+
+        void PushKilobytes(int count)
+        {
+            for (int end = pushed + count; pushed < end; pushed += 50)
+            {
+                IEnumerable<string> elements = Enumerable.Range(pushed, 50)
+                    .Select(static number => ChunkedCluster.Text(1_000, (ulong)number));
+                cluster.Await($"RPUSH l {string.Join(' ', elements)}").ShouldStartWith(":");
+            }
+        }
+    }
+
     private static LoopCluster HashInThreeDataCenters()
     {
         var storage = new StorageOptions { SegmentBytes = 1 << 18, LargeRows = new LargeCollections() };

@@ -11,12 +11,13 @@ internal static class ScaledCluster
 {
     public const int SegmentBytes = 256 << 10;
 
-    public static LoopCluster Of(int nodes, bool isPaged) => new(
+    public static LoopCluster Of(int nodes, bool isPaged, long repairBytesPerSecond = 64 << 20) => new(
         nodes, partitions: 2, shards: 1,
         options: new NodeOptions
         {
             ChunkedRowBytesMin = 16 << 10,
             ChunkBytes = 4 << 10,
+            RepairBytesPerSecondMax = repairBytesPerSecond,
             Paging = new PagingOptions
             {
                 RowBytesMin = isPaged ? 16 << 10 : int.MaxValue,
