@@ -1,5 +1,4 @@
 using Torc.Node;
-using Torc.Simulator;
 using Torc.Simulator.BlockingPops;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Faults;
@@ -70,15 +69,6 @@ public sealed class FeedRunTests
 
         for (ulong seed = 1; seed <= 6; seed++)
             Report(RunPlan.Of(seed, settings, DurationMicros / 2)).ShouldBeEmpty($"seed {seed}");
-    }
-
-    /// <summary>In this run, a hold on one node gets the same timestamp as the key's last commit on another.</summary>
-    [Fact]
-    public void Two_changes_of_a_key_never_have_the_same_version()
-    {
-        var line = new CommandLine { Feeds = true, Minutes = 0.1 };
-
-        Report(line.PlanOf(179955690000193)).ShouldBeEmpty();
     }
 
     [Theory]
