@@ -515,11 +515,6 @@ internal sealed class NodeHost
         var shard = new ShardHost(this, opened!, disk, DurabilityGate.ModeFor(options), DefectOfGate);
         shard.Shard.Eviction.BytesMax = _context.Settings.Cache.ShardBytes;
         _shards.Add(shard);
-        Outbox outbox = RentOutbox();
-        shard.Shard.BeginTurn(Now, outbox);
-        shard.Shard.EndTurn();
-        Check.That(!outbox.HasGated && outbox.ImmediateNodes.Count == 0 && outbox.ColdReads.Count == 0);
-        Return(outbox);
         return shard.FlushAtStart();
     }
 }

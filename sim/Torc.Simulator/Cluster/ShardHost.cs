@@ -112,8 +112,21 @@ internal sealed class ShardHost
         }
     }
 
-    /// <summary>Flushes the records that were appended while the shard opened, before it starts to serve.</summary>
-    public bool FlushAtStart() => TryRun(Shard.Store.BeginFlush(_host.Now));
+    /// <summary>
+    /// Runs the shard's first turn and flushes its records, before the shard starts to serve. The turn may start disk
+    /// reads, because recovery can leave more rows in memory than the budget allows.
+    /// </summary>
+    public bool FlushAtStart()
+    {
+        Outbox outbox = _host.RentOutbox();
+        Shard.BeginTurn(_host.Now, outbox);
+        Shard.EndTurn();
+        Check.That(!outbox.HasGated && outbox.ImmediateNodes.Count == 0); // no link is open yet
+        foreach (ColdRead read in outbox.ColdReads)
+            Start(read);
+        _host.Return(outbox);
+        return TryRun(Shard.Store.BeginFlush(_host.Now));
+    }
 
     /// <summary>
     /// Finishes the pending disk I/O and writes the clean-shutdown marker. Replies that wait for the log are dropped,

@@ -12,6 +12,7 @@ public sealed class ActiveActiveRunTests
     [InlineData(202612310707UL)] // a read finds another data center's chunked row before its chunks have arrived
     [InlineData(202612310960UL)] // a retried GETDEL loses a conflict while its first attempt is still running
     [InlineData(130_117UL)] // the smaller data center is cut off for longer than tombstone collection waits for a node
+    [InlineData(179_956_055_700_013UL)] // a shard reads from disk in its first turn, to release a large row
     public void Data_centers_keep_their_guarantees_under_network_partitions_and_node_faults(ulong seed)
     {
         ActiveActiveResult result = ActiveActiveRun.Run(seed);
