@@ -88,11 +88,13 @@ public sealed class WatermarkAgreement
     /// </summary>
     public bool Answered(ushort node, WatermarkStep step, WatermarkAnswer answer)
     {
+        // Close can wait long for hints. A node that has confirmed it may meanwhile find that the attempt is outdated.
+        HasFailed |= Step == WatermarkStep.Close && step == Step && answer == WatermarkAnswer.Refused;
         if (step != Step || !Awaits(node) || answer == WatermarkAnswer.NotYet)
             return false;
         // Raise cannot be undone once any replica has applied it. A replica that refuses Raise learns the watermark in
         // a later repair exchange.
-        if (answer == WatermarkAnswer.Refused && Step != WatermarkStep.Raise)
+        if (answer == WatermarkAnswer.Refused && Step == WatermarkStep.Hold)
         {
             HasFailed = true;
             return false;

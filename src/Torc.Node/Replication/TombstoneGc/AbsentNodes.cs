@@ -19,9 +19,8 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
     /// <summary>An absence is long after this many times <see cref="NodeOptions.AbsenceMs"/>.</summary>
     private const int LongAbsenceFactor = 4;
 
-    /// <summary>Since when each peer has been down, or has had a replica that is catching up.</summary>
-    private readonly Dictionary<ushort, long> _absentSinceMicros = [];
-    private readonly Dictionary<ushort, long> _downSinceMicros = [];
+    private readonly AbsenceTimer _absent = new(shard); // unreachable, or has a replica that is catching up
+    private readonly AbsenceTimer _down = new(shard); // no node reports it as alive
     private readonly List<ushort> _leftOut = [];
     private ClusterView? _seen;
 
@@ -34,25 +33,18 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
             return;
         if (view.Map != _seen?.Map)
         {
-            foreach (ushort node in _absentSinceMicros.Keys.Where(node => view.PeerOf(node) is null).ToArray())
-            {
-                _absentSinceMicros.Remove(node);
-                _downSinceMicros.Remove(node);
-            }
+            _absent.ForgetFormerMembers(view.Map!);
+            _down.ForgetFormerMembers(view.Map!);
         }
         _seen = view;
         foreach (PeerState peer in view.Peers)
         {
-            if (peer.IsUp && !HasReplicaCatchingUp(view.Map!, peer))
-                _absentSinceMicros.Remove(peer.Node.Id);
-            else
-                _absentSinceMicros.TryAdd(peer.Node.Id, shard.Now.MonotonicMicros);
-            if (peer.IsUp || peer.IsAlive)
-                _downSinceMicros.Remove(peer.Node.Id);
-            else
-                _downSinceMicros.TryAdd(peer.Node.Id, shard.Now.MonotonicMicros);
+            _absent.Observe(peer.Node.Id, !peer.IsUp || HasReplicaCatchingUp(view.Map!, peer));
+            _down.Observe(peer.Node.Id, !peer.IsUp && !peer.IsAlive);
         }
     }
+
+    public bool HasBeenAwayForLong(ushort node) => _absent.HasLasted(node, shard.Options.AbsenceMs);
 
     /// <summary>Returns the policy in effect, which is never <see cref="AbsentNodePolicy.Auto"/>.</summary>
     public AbsentNodePolicy PolicyIn(ClusterMap map) => shard.Options.AbsentNodes switch
@@ -78,10 +70,23 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
             _leftOut.Add(peer.Node.Id);
         }
         ReadOnlySpan<ushort> leftOut = CollectionsMarshal.AsSpan(_leftOut);
-        return leftOut.IsEmpty
-            || (LeftOutRule.LeavesMajority(map, partition, leftOut) && (areAllGone || Allows(map, partition, leftOut)))
+        if (leftOut.IsEmpty)
+            return [];
+        return LeftOutRule.LeavesMajority(map, partition, leftOut)
+            && (areAllGone || (Allows(map, partition, leftOut) && !IsReconnecting(map, partition)))
             ? leftOut.ToArray()
             : null;
+    }
+
+    /// <summary>
+    /// Returns whether this node has only just regained a majority of the partition's replicas. If it was cut off, all
+    /// its peers have seemed absent, and those that it has not reached yet are probably healthy.
+    /// </summary>
+    private bool IsReconnecting(ClusterMap map, ushort partition)
+    {
+        ushort[] unsettled = [.. _leftOut, .. map.ReplicasOf(partition).ToArray()
+            .Where(node => _down.HasReturnedWithin(node, shard.Options.PeerSilenceMs))];
+        return !Pressure.IsCritical && !LeftOutRule.LeavesMajority(map, partition, unsettled);
     }
 
     /// <summary>A node also reports the partitions that it does not store as catching up.</summary>
@@ -111,7 +116,7 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
     /// <summary>Returns whether collection has waited long enough for a node that cannot take part.</summary>
     private bool IsOverdue(ClusterMap map, PeerState peer)
     {
-        if (Pressure.IsNoticeable && HasLasted(_downSinceMicros, peer, LongAbsenceFactor * shard.Options.AbsenceMs))
+        if (Pressure.IsNoticeable && _down.HasLasted(peer.Node.Id, LongAbsenceFactor * shard.Options.AbsenceMs))
             return true;
         if (!Pressure.IsExcessive || (peer.IsUp && peer.MapEpoch != map.Epoch))
             return false;
@@ -121,11 +126,8 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
         if (!shard.IsPersistent && Pressure.IsCritical)
             return true;
         // Two nodes that merely cannot reach each other would take turns in putting each other out of sync.
-        return (peer.IsUp || !peer.IsAlive) && HasLasted(_absentSinceMicros, peer, shard.Options.AbsenceMs);
+        return (peer.IsUp || !peer.IsAlive) && HasBeenAwayForLong(peer.Node.Id);
     }
-
-    private bool HasLasted(Dictionary<ushort, long> sinceMicros, PeerState peer, int milliseconds) =>
-        sinceMicros.TryGetValue(peer.Node.Id, out long micros) && micros <= shard.Deadline(-milliseconds);
 
     private bool Allows(ClusterMap map, ushort partition, ReadOnlySpan<ushort> leftOut)
     {

@@ -56,17 +56,15 @@ internal sealed class WatermarkOperation : Operation
 
     public override void OnPeerDown(ushort node)
     {
-        if (_leftOut.Contains(node))
-            return;
-        Unregister();
-        Shard.Tombstones.Scheduler.OnInterrupted(_partition);
+        if (!_leftOut.Contains(node))
+            Interrupt();
     }
 
     public override void OnTimeout() => End();
 
     /// <summary>
     /// Sends the current step to the nodes that have not completed it. This node answers synchronously, which may
-    /// advance the agreement by several steps.
+    /// advance the agreement by several steps. Like the other replicas, it repeats Close until all nodes are done.
     /// </summary>
     private void Ask()
     {
@@ -74,7 +72,7 @@ internal sealed class WatermarkOperation : Operation
         bool hasNext = true;
         while (hasNext)
         {
-            hasNext = _agreement.Awaits(Shard.View.Self)
+            hasNext = (_agreement.Step == WatermarkStep.Close || _agreement.Awaits(Shard.View.Self))
                 && _agreement.Answered(
                     Shard.View.Self, _agreement.Step,
                     Shard.Tombstones.Participant.Answer(_agreement.Step, _partition, _agreement.Stamp, _leftOut));
@@ -99,7 +97,18 @@ internal sealed class WatermarkOperation : Operation
 
     private void End()
     {
+        if (_agreement.HasFailed && Shard.Tombstones.Participant.IsSuperseded(_partition, _agreement.Stamp))
+        {
+            Interrupt();
+            return;
+        }
         Unregister();
         Shard.Tombstones.Scheduler.OnEnded(_partition, _agreement.IsFinished);
+    }
+
+    private void Interrupt()
+    {
+        Unregister();
+        Shard.Tombstones.Scheduler.OnInterrupted(_partition);
     }
 }

@@ -78,6 +78,9 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
             hold.Pulled.Add(peer);
     }
 
+    /// <summary>Returns whether this node has joined an attempt for a higher watermark.</summary>
+    public bool IsSuperseded(ushort partition, ulong stamp) => shard.GcWatermarks.Of(partition).ClosedUpTo > stamp;
+
     /// <summary>Returns whether the latest agreement that this replica has joined leaves out the node.</summary>
     public bool LeavesOut(ushort partition, ushort node) =>
         _closed.TryGetValue(partition, out Closing? closed) && closed.LeftOut.Contains(node);
@@ -142,6 +145,9 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
     {
         if (IsTooFarAhead(partition, stamp) || (isReplica && WasAbandoned(partition, stamp))
             || shard.Tombstones.Rejoins.IsPausedFor(partition, leftOut))
+            return WatermarkAnswer.Refused;
+        // Hold would refuse this attempt. It may never get that far, because hints for the absent nodes keep arriving.
+        if (isReplica && leftOut.Length > 0 && IsSuperseded(partition, stamp))
             return WatermarkAnswer.Refused;
         // The tombstones that the others have collected already would make every pull list this replica's rows.
         if (shard.Tombstones.Collector.IsCollecting(partition))
@@ -213,9 +219,8 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         // Give up if an attempt for a higher watermark has begun. That attempt may include a replica that this one
         // leaves out. If that replica has already pulled from this node, it would miss the rows that this node pulls
         // now. Also give up if the fence has canceled this attempt.
-        bool isSuperseded = shard.GcWatermarks.Of(partition).ClosedUpTo > stamp;
         if (!hold.IsHeld && hold.Closed.LeftOut.Length > 0
-            && (isSuperseded || shard.ReplicaRequests.GcFence.IsCanceled(partition, stamp)))
+            && (IsSuperseded(partition, stamp) || shard.ReplicaRequests.GcFence.IsCanceled(partition, stamp)))
         {
             _holds.Remove(partition);
             _pulling.Remove(partition);

@@ -95,7 +95,9 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         Pause(partition, Shorten(wasRaised && shard.Store.Cache.Evicts ? PauseWhenEvictingMs : PauseMs));
     }
 
-    /// <summary>An attempt has lost a participant. That says nothing about the clocks, so the lag stays.</summary>
+    /// <summary>
+    /// An attempt has lost a participant, or has been superseded. That says nothing about the clocks, so the lag stays.
+    /// </summary>
     public void OnInterrupted(ushort partition)
     {
         _inProgress.Remove(partition);

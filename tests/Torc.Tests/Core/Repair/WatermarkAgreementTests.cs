@@ -44,4 +44,12 @@ public sealed class WatermarkAgreementTests
         _agreement.HasFailed.ShouldBeTrue();
         _agreement.Awaits(0).ShouldBeFalse();
     }
+
+    [Fact]
+    public void A_node_that_has_closed_can_still_refuse_while_the_others_have_not()
+    {
+        _agreement.Answered(1, WatermarkStep.Close, WatermarkAnswer.Done).ShouldBeFalse();
+        _agreement.Answered(1, WatermarkStep.Close, WatermarkAnswer.Refused).ShouldBeFalse();
+        _agreement.HasFailed.ShouldBeTrue();
+    }
 }

@@ -223,6 +223,23 @@ public sealed class ExpiryTests
     }
 
     [Fact]
+    public void A_brief_return_of_a_site_does_not_make_counters_wait_anew()
+    {
+        var options = new NodeOptions { AbsenceMs = 10_000, LeaveOutBytesMin = 10_000 };
+        var cluster = new LoopCluster(3, shards: 1, dataCenters: 3, replicas: 1, options: options, sloppy: false);
+        cluster.Repeat("SET counter:# 1 EX 9", 500);
+        cluster.Kill(2);
+        cluster.Elapse(7_000);
+        cluster.RestartLinks(2);
+        cluster.Elapse(100);
+        cluster.Kill(2);
+
+        cluster.Elapse(7_000);
+
+        cluster.StoredKeys()[..2].ShouldBe([0, 0]);
+    }
+
+    [Fact]
     public void A_replica_that_is_cut_off_waits_because_its_map_may_be_outdated()
     {
         LoopCluster cluster = ExpiringCluster.Open(3);

@@ -108,6 +108,63 @@ public sealed class AbsentNodeTests
     }
 
     [Fact]
+    public void Records_level_off_while_a_node_keeps_failing_right_after_its_return()
+    {
+        var cluster = new LoopCluster(
+            3, partitions: 4, shards: 1, options: Impatient with { AbsenceMs = 10_000 }, storage: Churn.OnDisk);
+        Fill(cluster);
+        cluster.Kill(Absent);
+        Change(cluster);
+
+        for (int outage = 0; outage < 6; outage++)
+            ReturnBriefly(cluster, afterSeconds: 7, milliseconds: 100);
+
+        cluster[0].Records().ShouldBeLessThan(RecordsMax);
+        cluster.RestartLinks(Absent);
+        cluster.Elapse(10_000);
+        ShouldShowChanges(cluster, [0, 1, Absent]);
+    }
+
+    [Fact]
+    public void Short_outages_that_are_far_apart_do_not_add_up()
+    {
+        NodeOptions options = Impatient with { AbsenceMs = 10_000 };
+        var cluster = new LoopCluster(3, partitions: 4, shards: 1, options: options, storage: Churn.OnDisk);
+        cluster.Kill(Absent);
+
+        for (int outage = 0; outage < 3; outage++)
+            ReturnBriefly(cluster, afterSeconds: 7, milliseconds: options.AbsenceMs + 1_000);
+
+        cluster.CountEvents(NodeEventKind.LeftOut).ShouldBe(0);
+    }
+
+    /// <summary>To a node that was cut off, all others have been absent, and their links return one by one.</summary>
+    [Fact]
+    public void A_returning_node_does_not_leave_out_a_node_that_it_has_not_reached_yet()
+    {
+        var cluster = new LoopCluster(3, partitions: 4, shards: 1, options: Impatient, storage: Churn.OnDisk);
+        cluster.Kill(Absent);
+        cluster[Absent].CallAndWait("TORC.CONSISTENCY", "READ", "ONE", "WRITE", "ONE").ShouldBe("+OK");
+        Churn.Run(cluster, seconds: 3, node: Absent);
+        cluster.Elapse(10_000);
+
+        cluster.Paused = 0; // keeps it from starting attempts of its own
+        cluster.Link(1, Absent);
+        cluster.Link(Absent, 1);
+        cluster.Elapse(2_500);
+        cluster.Paused = -1;
+        cluster.Link(0, Absent);
+        cluster.Link(Absent, 0);
+
+        for (int tick = 0; tick < 500; tick++)
+        {
+            cluster[0].Node.Shards[0].InSyncPartitions.ShouldNotContain(false);
+            cluster.Elapse(20);
+        }
+        cluster[0].Records().ShouldBe(0);
+    }
+
+    [Fact]
     public void Two_nodes_that_only_cannot_reach_each_other_do_not_leave_each_other_out()
     {
         var cluster = new LoopCluster(3, partitions: 4, shards: 1, options: Impatient, storage: Churn.OnDisk);
@@ -273,6 +330,14 @@ public sealed class AbsentNodeTests
         Change(cluster);
         Churn.Run(cluster, Seconds).ShouldBeLessThan(RecordsMax);
         return cluster;
+    }
+
+    private static void ReturnBriefly(LoopCluster cluster, int afterSeconds, int milliseconds)
+    {
+        Churn.Run(cluster, afterSeconds);
+        cluster.RestartLinks(Absent);
+        cluster.Elapse(milliseconds);
+        cluster.Kill(Absent);
     }
 
     private static void Fill(LoopCluster cluster)
