@@ -70,7 +70,7 @@ internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort par
 
     /// <summary>
     /// Whether a long fetch keeps the key from being swept. Its garbage must then not slow down the store's writers,
-    /// because the fetch is one of them, and would wait for space that is freed only after it has ended.
+    /// because the fetch also writes, and would wait for space that is freed only after it has ended.
     /// </summary>
     public bool HasLongFetch => _tasks.Exists(static task => task is ChunkFetch { IsOver: false, IsLong: true });
 

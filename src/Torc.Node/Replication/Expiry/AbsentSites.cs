@@ -21,7 +21,6 @@ internal sealed class AbsentSites(ShardForExpiry shard)
 
     private readonly List<ushort> _absent = [];
     private ClusterView? _seen;
-    private long _reconnectingUntilMicros; // after this node was cut off, its links return one by one
 
     /// <summary>Whether the wait has become too long and too costly. It lasts until the absent nodes change.</summary>
     public bool IsWaitOver { get; private set; }
@@ -31,10 +30,9 @@ internal sealed class AbsentSites(ShardForExpiry shard)
         if (shard.View != _seen)
             OnView(shard.View);
         long bytes = shard.Store.Deadlines.CountOf(DeadlineLane.Blocked) * KeyBytes;
-        IsWaitOver |= _absent.Count > 0 && shard.Now.MonotonicMicros >= _reconnectingUntilMicros
+        IsWaitOver |= HaveAllBeenAwaited()
             && (shard.Tombstones.Pressure.IsExcessive || shard.HasFullDisk
-                || bytes > Math.Min(shard.Options.LeaveOutBytesMin, shard.Store.Cache.BytesMax / MemoryDivisor))
-            && _absent.TrueForAll(shard.Tombstones.Absent.HasBeenAwayForLong);
+                || bytes > Math.Min(shard.Options.LeaveOutBytesMin, shard.Store.Cache.BytesMax / MemoryDivisor));
     }
 
     /// <summary>Whether a partition's counters may be deleted without the nodes that are down.</summary>
@@ -49,14 +47,22 @@ internal sealed class AbsentSites(ShardForExpiry shard)
             || (policy == AbsentNodePolicy.SkipIfSafe && LeftOutRule.KeepsPromisedWrites(map, partition, absent));
     }
 
+    private bool HaveAllBeenAwaited()
+    {
+        foreach (ushort node in _absent)
+        {
+            if (!shard.Tombstones.Absent.HasBeenAwaited(node))
+                return false;
+        }
+        return _absent.Count > 0 && !shard.Tombstones.Absent.IsReconnecting;
+    }
+
     private void OnView(ClusterView view)
     {
         _seen = view;
         ushort[] absent = [.. view.Peers.Select(static peer => peer.Node.Id).Where(node => !view.IsUp(node))];
         if (absent.SequenceEqual(_absent))
             return;
-        if (_absent.Exists(view.IsUp))
-            _reconnectingUntilMicros = shard.Deadline(shard.Options.PeerSilenceMs);
         _absent.Clear();
         _absent.AddRange(absent);
         IsWaitOver = false;

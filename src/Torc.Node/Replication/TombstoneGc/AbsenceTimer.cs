@@ -26,8 +26,8 @@ internal sealed class AbsenceTimer(ShardForTombstoneGc shard)
         }
         else if (isAbsent)
         {
-            long earlierMicros =
-                HasReturnedWithin(node, shard.Options.AbsenceMs) ? returnedMicros - absence.SinceMicros : 0;
+            bool wasReturnBrief = returnedMicros > shard.Deadline(-shard.Options.AbsenceMs);
+            long earlierMicros = wasReturnBrief ? returnedMicros - absence.SinceMicros : 0;
             _absences[node] = new Absence(nowMicros - earlierMicros, ReturnedMicros: null);
         }
     }
@@ -36,13 +36,12 @@ internal sealed class AbsenceTimer(ShardForTombstoneGc shard)
     public bool HasLasted(ushort node, int milliseconds) => _absences.TryGetValue(node, out Absence absence)
         && absence.ReturnedMicros is null && absence.SinceMicros <= shard.Deadline(-milliseconds);
 
-    public bool HasReturnedWithin(ushort node, int milliseconds) =>
-        _absences.GetValueOrDefault(node).ReturnedMicros > shard.Deadline(-milliseconds);
+    public void Forget(ushort node) => _absences.Remove(node);
 
     public void ForgetFormerMembers(ClusterMap map)
     {
         foreach (ushort node in _absences.Keys.Where(node => map.NodeOf(node) is null).ToArray())
-            _absences.Remove(node);
+            Forget(node);
     }
 
     /// <summary>SinceMicros is the time at which the absence would have begun if it had had no interruptions.</summary>

@@ -23,6 +23,13 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
     private readonly AbsenceTimer _down = new(shard); // no node reports it as alive
     private readonly List<ushort> _leftOut = [];
     private ClusterView? _seen;
+    private long _reconnectingUntilMicros;
+
+    /// <summary>
+    /// Whether a peer has just returned while this node lacked a majority. If this node was cut off, all its peers have
+    /// seemed absent, and those that it has not reached yet are probably healthy.
+    /// </summary>
+    public bool IsReconnecting => shard.Now.MonotonicMicros < _reconnectingUntilMicros;
 
     private TombstonePressure Pressure => shard.Tombstones.Pressure;
 
@@ -36,15 +43,18 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
             _absent.ForgetFormerMembers(view.Map!);
             _down.ForgetFormerMembers(view.Map!);
         }
-        _seen = view;
         foreach (PeerState peer in view.Peers)
         {
+            if (peer.IsUp && _seen?.IsUp(peer.Node.Id) == false)
+                OnReturned(peer.Node.Id, _seen);
             _absent.Observe(peer.Node.Id, !peer.IsUp || HasReplicaCatchingUp(view.Map!, peer));
             _down.Observe(peer.Node.Id, !peer.IsUp && !peer.IsAlive);
         }
+        _seen = view;
     }
 
-    public bool HasBeenAwayForLong(ushort node) => _absent.HasLasted(node, shard.Options.AbsenceMs);
+    /// <summary>Returns whether a node has been unreachable or catching up for the minimum wait.</summary>
+    public bool HasBeenAwaited(ushort node) => _absent.HasLasted(node, shard.Options.AbsenceMs);
 
     /// <summary>Returns the policy in effect, which is never <see cref="AbsentNodePolicy.Auto"/>.</summary>
     public AbsentNodePolicy PolicyIn(ClusterMap map) => shard.Options.AbsentNodes switch
@@ -70,23 +80,36 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
             _leftOut.Add(peer.Node.Id);
         }
         ReadOnlySpan<ushort> leftOut = CollectionsMarshal.AsSpan(_leftOut);
-        if (leftOut.IsEmpty)
-            return [];
-        return LeftOutRule.LeavesMajority(map, partition, leftOut)
-            && (areAllGone || (Allows(map, partition, leftOut) && !IsReconnecting(map, partition)))
+        return leftOut.IsEmpty
+            || (LeftOutRule.LeavesMajority(map, partition, leftOut) && (areAllGone || Allows(map, partition, leftOut)))
             ? leftOut.ToArray()
             : null;
     }
 
-    /// <summary>
-    /// Returns whether this node has only just regained a majority of the partition's replicas. If it was cut off, all
-    /// its peers have seemed absent, and those that it has not reached yet are probably healthy.
-    /// </summary>
-    private bool IsReconnecting(ClusterMap map, ushort partition)
+    /// <summary>The time for which this node may have been cut off does not count toward a peer's next outage.</summary>
+    private void OnReturned(ushort node, ClusterView before)
     {
-        ushort[] unsettled = [.. _leftOut, .. map.ReplicasOf(partition).ToArray()
-            .Where(node => _down.HasReturnedWithin(node, shard.Options.PeerSilenceMs))];
-        return !Pressure.IsCritical && !LeftOutRule.LeavesMajority(map, partition, unsettled);
+        if (!ReachesMajorities(before))
+            _reconnectingUntilMicros = shard.Deadline(shard.Options.PeerSilenceMs);
+        if (!IsReconnecting)
+            return;
+        _absent.Forget(node);
+        _down.Forget(node);
+    }
+
+    /// <summary>Returns whether this node reaches a majority of the replicas of each of its partitions.</summary>
+    private static bool ReachesMajorities(ClusterView view)
+    {
+        foreach (ushort partition in view.Map!.PartitionsOf(view.Self))
+        {
+            ReadOnlySpan<ushort> replicas = view.Map.ReplicasOf(partition);
+            int up = 0;
+            foreach (ushort node in replicas)
+                up += view.IsUp(node) ? 1 : 0;
+            if (up <= replicas.Length / 2)
+                return false;
+        }
+        return true;
     }
 
     /// <summary>A node also reports the partitions that it does not store as catching up.</summary>
@@ -116,6 +139,8 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
     /// <summary>Returns whether collection has waited long enough for a node that cannot take part.</summary>
     private bool IsOverdue(ClusterMap map, PeerState peer)
     {
+        if (IsReconnecting && !Pressure.IsCritical)
+            return false;
         if (Pressure.IsNoticeable && _down.HasLasted(peer.Node.Id, LongAbsenceFactor * shard.Options.AbsenceMs))
             return true;
         if (!Pressure.IsExcessive || (peer.IsUp && peer.MapEpoch != map.Epoch))
@@ -126,7 +151,7 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
         if (!shard.IsPersistent && Pressure.IsCritical)
             return true;
         // Two nodes that merely cannot reach each other would take turns in putting each other out of sync.
-        return (peer.IsUp || !peer.IsAlive) && HasBeenAwayForLong(peer.Node.Id);
+        return (peer.IsUp || !peer.IsAlive) && HasBeenAwaited(peer.Node.Id);
     }
 
     private bool Allows(ClusterMap map, ushort partition, ReadOnlySpan<ushort> leftOut)

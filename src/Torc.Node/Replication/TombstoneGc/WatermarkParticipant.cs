@@ -146,7 +146,7 @@ internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
         if (IsTooFarAhead(partition, stamp) || (isReplica && WasAbandoned(partition, stamp))
             || shard.Tombstones.Rejoins.IsPausedFor(partition, leftOut))
             return WatermarkAnswer.Refused;
-        // Hold would refuse this attempt. It may never get that far, because hints for the absent nodes keep arriving.
+        // Hold would refuse this attempt, and Close could wait until the timeout, because new hints keep arriving.
         if (isReplica && leftOut.Length > 0 && IsSuperseded(partition, stamp))
             return WatermarkAnswer.Refused;
         // The tombstones that the others have collected already would make every pull list this replica's rows.

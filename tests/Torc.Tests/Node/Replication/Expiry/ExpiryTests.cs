@@ -223,18 +223,19 @@ public sealed class ExpiryTests
     }
 
     [Fact]
-    public void A_brief_return_of_a_site_does_not_make_counters_wait_anew()
+    public void Brief_returns_of_a_site_do_not_restart_the_wait_of_counters()
     {
         var options = new NodeOptions { AbsenceMs = 10_000, LeaveOutBytesMin = 10_000 };
         var cluster = new LoopCluster(3, shards: 1, dataCenters: 3, replicas: 1, options: options, sloppy: false);
-        cluster.Repeat("SET counter:# 1 EX 9", 500);
-        cluster.Kill(2);
-        cluster.Elapse(7_000);
-        cluster.RestartLinks(2);
-        cluster.Elapse(100);
-        cluster.Kill(2);
+        cluster.Repeat("SET counter:# 1 EX 11", 500);
 
-        cluster.Elapse(7_000);
+        for (int outage = 0; outage < 5; outage++)
+        {
+            cluster.RestartLinks(2);
+            cluster.Elapse(100);
+            cluster.Kill(2);
+            cluster.Elapse(2_500);
+        }
 
         cluster.StoredKeys()[..2].ShouldBe([0, 0]);
     }

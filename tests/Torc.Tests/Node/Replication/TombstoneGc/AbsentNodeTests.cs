@@ -165,6 +165,22 @@ public sealed class AbsentNodeTests
     }
 
     [Fact]
+    public void The_time_for_which_a_node_was_cut_off_does_not_count_against_its_peers()
+    {
+        var cluster = new LoopCluster(
+            3, partitions: 4, shards: 1, options: Impatient with { AbsenceMs = 20_000 }, storage: Churn.OnDisk);
+        cluster.Kill(0);
+        cluster.Elapse(25_000);
+        cluster.RestartLinks(0);
+        cluster.Elapse(5_000);
+
+        cluster.Kill(Absent);
+        Churn.Run(cluster, seconds: 15);
+
+        cluster.CountEvents(NodeEventKind.FloorRaised).ShouldBe(0);
+    }
+
+    [Fact]
     public void Two_nodes_that_only_cannot_reach_each_other_do_not_leave_each_other_out()
     {
         var cluster = new LoopCluster(3, partitions: 4, shards: 1, options: Impatient, storage: Churn.OnDisk);
