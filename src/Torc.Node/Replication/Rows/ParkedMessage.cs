@@ -15,7 +15,10 @@ internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMess
     private readonly PeerMessageKind _kind = message.Kind;
     private readonly ushort _partition = message.Partition;
     private readonly ulong _epoch = message.Epoch;
-    private readonly byte[] _body = message.Body.ToArray();
+
+    // A message that waits for log space may be parked again many times a second, so it keeps its first copy.
+    private readonly byte[] _body =
+        shard.ReplicaRequests.ResumedBody is { } body && message.Body == body ? body : message.Body.ToArray();
 
     /// <summary>
     /// The transfer of a large value's chunks that the message waits for, if any. A transfer can take minutes, so the
@@ -43,7 +46,9 @@ internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMess
             return;
         }
         Unpark();
+        shard.ReplicaRequests.ResumedBody = _body;
         shard.ReplicaRequests.Handle(from, Message, finished);
+        shard.ReplicaRequests.ResumedBody = null;
         shard.PeerContacts.OnMessageFrom(from, Message); // records when this peer's last message was handled
     }
 

@@ -46,6 +46,9 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     private readonly HashSet<ulong> _wanted = []; // the keys that were requested in the current interval
     private long _nextRowRequestMicros;
 
+    /// <summary>The body of the <see cref="ParkedMessage"/> that is being handled again, if any.</summary>
+    public byte[]? ResumedBody { get; set; }
+
     public PendingBatches LegacyBatches { get; } = new(shard.ForLegacyCommits);
 
     public GcFence GcFence { get; } = new(shard.ForTombstoneGc);
@@ -788,8 +791,10 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     /// </summary>
     public bool TryPark(ushort from, in PeerMessage message, ColdRead? cold, bool isStalled = false)
     {
-        ChunkFetch? transfer = cold is null && message.Kind is PeerMessageKind.Write or PeerMessageKind.Edit
-            && TryKeyOf(message, out RecordKey key, out _) ? shard.Chunks.TransferOf(key, from) : null;
+        ChunkFetch? transfer =
+            cold is null && TryKeyOf(message, out RecordKey key, out RecordUse use) && use == RecordUse.Write
+                ? shard.Chunks.TransferOf(key, from)
+                : null;
         if (ParkedCount >= shard.Options.ParkedMessagesMax || transfer?.TryAddWaiter(message.Body.Length) == false)
             return false;
         ParkedCount++;
