@@ -322,8 +322,8 @@ internal sealed class ChunkedRows(ShardForChunks shard)
     public void OnReplaced(in RecordKey key, LargeValue? before, LargeValue? after = null)
     {
         before = MovedOwner is null ? before : null;
-        if (before?.Manifest?.Trees is { } trees)
-            OwnerOf(key).Trees.Retire(trees, trees.Length);
+        if ((before?.Manifest?.Trees ?? after?.Manifest?.Trees) is not null)
+            OwnerOf(key).Trees.OnReplaced(before?.Manifest?.Trees, after?.Manifest?.Trees);
         if (Find(key) is not { } owner)
             return;
         if (owner.IsDamaged)

@@ -24,6 +24,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     private readonly Dictionary<ChunkId, long> _lostUntilMicros = [];
     private TreeRoots? _staged;
     private long _leasedBytes; // the size of the trees that were leased last
+    private long _receivedBytes; // the nodes that were copied from elsewhere since the row last got other trees
 
     /// <summary>
     /// Protects all nodes of some trees until it expires. After that, the nodes that no other tree shares are garbage.
@@ -122,6 +123,19 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
         GarbageBytes += garbageBytes;
     }
 
+    /// <summary>
+    /// Called when another row has replaced the key's row. A replica that catches up keeps most of its nodes, and
+    /// counting those as garbage would throttle writers and make compaction copy segments that are full of data.
+    /// </summary>
+    public void OnReplaced(TreeRoots? before, TreeRoots? after)
+    {
+        long receivedBytes = before == after ? 0 : _receivedBytes; // a running fetch may be for a later row
+        _receivedBytes -= receivedBytes;
+        long keptBytes = Math.Max(0, (after?.Length ?? 0) - receivedBytes);
+        if (before is not null)
+            Retire(before, Math.Max(0, before.Length - keptBytes));
+    }
+
     /// <summary>Reports the garbage to the store, unless writers would gain nothing by waiting for it.</summary>
     public void ReportGarbage() =>
         _garbage.ReleasedBytes = IsWorthSweeping && !IsInUse && !owner.HasLongFetch ? GarbageBytes : 0;
@@ -153,8 +167,13 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     public bool TryPut(PendingIo task, ChunkId node, ReadOnlySpan<byte> bytes, out PendingIoWait wait)
     {
         Claim(node);
-        return owner.TryRecordName(task, out wait) && TryView(task, node, out ReadOnlySpan<byte> stored, out wait)
-            && (!stored.IsEmpty || owner.TryStore(task, _source.KeyOf(node), bytes));
+        if (!owner.TryRecordName(task, out wait) || !TryView(task, node, out ReadOnlySpan<byte> stored, out wait))
+            return false;
+        if (!stored.IsEmpty)
+            return true;
+        bool isStored = owner.TryStore(task, _source.KeyOf(node), bytes);
+        _receivedBytes += isStored && task is not TreeCheckpoint ? bytes.Length : 0;
+        return isStored;
     }
 
     /// <summary>Deletes a node. Returns false if the task has to wait and retry.</summary>

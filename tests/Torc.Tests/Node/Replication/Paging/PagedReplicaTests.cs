@@ -1,3 +1,5 @@
+using Torc.Core.Rows;
+using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Storage;
@@ -104,18 +106,17 @@ public sealed class PagedReplicaTests
     public void A_fetch_is_not_throttled_by_the_garbage_of_its_own_key(bool isPaged, int kilobytes)
     {
         LoopCluster cluster = ScaledCluster.Of(3, isPaged, repairBytesPerSecond: kilobytes * 50L);
-        int away = cluster[0].ReplicasOf("l").Last(static node => node != 0), pushed = 0;
-        PushKilobytes(kilobytes);
+        int away = cluster[0].ReplicasOf("l").Last(static node => node != 0);
+        PushKilobytes(cluster, kilobytes);
         cluster.Elapse(90_000); // until the garbage of loading is gone
         cluster.Kill(away);
-        if (!isPaged) // replaced trees count as garbage even if they are shared, but chunks do not
-            cluster.Await("DEL l").ShouldBe(":1");
-        PushKilobytes(50);
+        cluster.Await("DEL l").ShouldBe(":1");
+        PushKilobytes(cluster, 50);
         cluster.RestartLinks(away);
         cluster.Elapse(1_500);
 
         cluster.Kill(away);
-        PushKilobytes(kilobytes / 2); // within the garbage's grace period
+        PushKilobytes(cluster, kilobytes / 2); // within the garbage's grace period
         cluster.RestartLinks(away);
         cluster.Elapse(6_000);
         long releasedBytes = cluster.StoreOf(away).RetainedGarbage.ReleasedBytes;
@@ -124,15 +125,67 @@ public sealed class PagedReplicaTests
         cluster.RowOf(away, "l")!.Count.ShouldBe(cluster.RowOf(0, "l")!.Count);
         releasedBytes.ShouldBe(0);
         cluster.StoreOf(away).Statistics.LiveBytes.ShouldBeLessThan(cluster.RowOf(0, "l")!.Length * 3L / 2);
+    }
 
-        void PushKilobytes(int count)
+    [Fact]
+    public void A_replica_that_catches_up_does_not_count_the_nodes_that_it_keeps_as_garbage()
+    {
+        LoopCluster cluster = ScaledCluster.Of(3, isPaged: true);
+        int away = cluster[0].ReplicasOf("l").Last(static node => node != 0);
+        PushKilobytes(cluster, 6_000);
+        cluster.Elapse(90_000); // until the garbage of loading is gone
+        cluster.Kill(away);
+        PushKilobytes(cluster, 50);
+        cluster.RestartLinks(away);
+
+        for (int step = 0; step < 50; step++)
         {
-            for (int end = pushed + count; pushed < end; pushed += 50)
+            cluster.Elapse(100);
+            cluster.StoreOf(away).RetainedGarbage.ReleasedBytes.ShouldBeLessThan(600_000);
+        }
+        cluster.RowOf(away, "l")!.Count.ShouldBe(6_050);
+    }
+
+    /// <summary>A replica that cannot apply an update's edit gets the manifest, with the journal's tail.</summary>
+    [Fact]
+    public void The_manifests_of_updates_that_wait_for_a_fetch_are_bounded()
+    {
+        const int tailBytes = 100_000;
+        var paging = new PagingOptions { UnpagedBytesMax = 2 << 20 };
+        var cluster = new LoopCluster(
+            nodes: 3, partitions: 1, shards: 1,
+            options: new() { ChunkedRowBytesMin = 1 << 20, Paging = paging, RepairBytesPerSecondMax = 25_000 },
+            storage: new StorageOptions { SegmentBytes = 16 << 20, LargeRows = new LargeCollections() });
+        cluster.Kill(2);
+        PushKilobytes(cluster, 4_000);
+        cluster.Elapse(10_000);
+        cluster.Ask(0, "RPUSH", "l", ChunkedCluster.Text(tailBytes, 1)).ShouldStartWith(":");
+        cluster.RestartLinks(2);
+        cluster.Elapse(200);
+
+        cluster[0].ShardTurn(0, shard =>
+        {
+            shard.Rows.Read(new RecordKey(0, 0, "l"u8), null, shard.Outbox, out RowView row, out _);
+            for (int update = 0; update < 300; update++)
             {
-                IEnumerable<string> elements = Enumerable.Range(pushed, 50)
-                    .Select(static number => ChunkedCluster.Text(1_000, (ulong)number));
-                cluster.Await($"RPUSH l {string.Join(' ', elements)}").ShouldStartWith(":");
+                FollowMessage.WriteTo(
+                    shard.Outbox.Immediate(2), 0, HintMessage.NoReplyWanted, 0, "l"u8, row.MaxVersion, row.Encoded,
+                    row.MaxVersion with { Stamp = row.MaxVersion.Stamp - 1 });
             }
+        });
+        cluster.Run();
+
+        cluster.ShardOf(2).ReplicaRequests.ParkedCount.ShouldBeInRange(1, ((16 << 20) / tailBytes) + 1);
+    }
+
+    private static void PushKilobytes(LoopCluster cluster, int count)
+    {
+        for (int pushed = 0; pushed < count; pushed += 50)
+        {
+            ulong seed = (ulong)(cluster.WallMs + (cluster.RowOf(0, "l")?.Count ?? 0));
+            IEnumerable<string> elements = Enumerable.Range(0, 50)
+                .Select(number => ChunkedCluster.Text(1_000, seed + (ulong)number));
+            cluster.Await($"RPUSH l {string.Join(' ', elements)}").ShouldStartWith(":");
         }
     }
 
