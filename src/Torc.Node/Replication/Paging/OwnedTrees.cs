@@ -24,7 +24,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     private readonly Dictionary<ChunkId, long> _lostUntilMicros = [];
     private TreeRoots? _staged;
     private long _leasedBytes; // the size of the trees that were leased last
-    private long _receivedBytes; // the nodes that were copied from elsewhere since the row last got other trees
+    private long _receivedBytes; // the size of the nodes that were fetched or uploaded for the key's next row
 
     /// <summary>
     /// Protects all nodes of some trees until it expires. After that, the nodes that no other tree shares are garbage.
@@ -124,8 +124,9 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     }
 
     /// <summary>
-    /// Called when another row has replaced the key's row. A replica that catches up keeps most of its nodes, and
-    /// counting those as garbage would throttle writers and make compaction copy segments that are full of data.
+    /// Called when the key's row has been replaced or deleted. The garbage is the size of the old trees, minus the part
+    /// of the new trees that this replica already had. A replica that catches up keeps most of its nodes, and counting
+    /// those would throttle writers and make compaction copy segments that are full of data.
     /// </summary>
     public void OnReplaced(TreeRoots? before, TreeRoots? after)
     {

@@ -791,10 +791,9 @@ internal sealed class ReplicaRequests(ShardForRows shard)
     /// </summary>
     public bool TryPark(ushort from, in PeerMessage message, ColdRead? cold, bool isStalled = false)
     {
-        ChunkFetch? transfer =
-            cold is null && TryKeyOf(message, out RecordKey key, out RecordUse use) && use == RecordUse.Write
-                ? shard.Chunks.TransferOf(key, from)
-                : null;
+        ChunkFetch? transfer = cold is null
+            && message.Kind is PeerMessageKind.Write or PeerMessageKind.Edit or PeerMessageKind.Follow
+            && TryKeyOf(message, out RecordKey key, out _) ? shard.Chunks.TransferOf(key, from) : null;
         if (ParkedCount >= shard.Options.ParkedMessagesMax || transfer?.TryAddWaiter(message.Body.Length) == false)
             return false;
         ParkedCount++;
