@@ -25,6 +25,12 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
     /// </summary>
     private const int UnreadableRetryMs = 30_000;
 
+    /// <summary>
+    /// How many more deliveries may run while tombstone collection waits for them. Between data centers they mostly
+    /// wait for the network, and the absent nodes may return and interrupt the collection before they have ended.
+    /// </summary>
+    private const int RedirectFactor = 8;
+
     private readonly List<HintDelivery> _found = [];
     private readonly Dictionary<ushort, ushort[]> _leftOut = []; // by partition; see Redirect
     private ColdRead? _finished; // the completed disk read for the next scan step
@@ -107,7 +113,10 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
             shard, (ushort)_partition, target, record.Key.ToArray(), version, record.Row.ToArray(), row.Digest));
     }
 
-    private bool HasRoom => _inFlight + _found.Count < shard.Options.HintReplaysMax && _bytesLeft > 0 && !shard.Operations.IsFull;
+    private int DeliveriesMax =>
+        shard.Options.HintReplaysMax * (_leftOut.Count > 0 && shard.View.SiteRoundTripMs > 0 ? RedirectFactor : 1);
+
+    private bool HasRoom => _inFlight + _found.Count < DeliveriesMax && _bytesLeft > 0 && !shard.Operations.IsFull;
 
     private bool TryBeginWalk()
     {

@@ -13,7 +13,7 @@ public sealed class RegressionSeedTests
     [InlineData(130_759, "--only-transactions --nodes 5 --shards 3 --no-paging --minutes 0.5")]
     // A replica closes a watermark that leaves out a node before it has seen that node go down.
     [InlineData(179_955_690_000_086, "--absence --minutes 0.6")]
-    // A flapping site supersedes an attempt that is still waiting for hints.
+    // A flapping site leaves little time to deliver its hints and agree on a watermark without it.
     [InlineData(179_955_866_600_041, "--absence --minutes 0.6")]
     // A hold gets the same timestamp as the last commit of its key, which would repeat a feed version.
     [InlineData(179_955_690_000_193, "--feeds --minutes 0.1")]
