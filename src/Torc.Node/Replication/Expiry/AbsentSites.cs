@@ -30,7 +30,7 @@ internal sealed class AbsentSites(ShardForExpiry shard)
         if (shard.View != _seen)
             OnView(shard.View);
         long bytes = shard.Store.Deadlines.CountOf(DeadlineLane.Blocked) * KeyBytes;
-        IsWaitOver |= HaveAllBeenAwaited()
+        IsWaitOver |= HaveAllBeenAbsentLongEnough()
             && (shard.Tombstones.Pressure.IsExcessive || shard.HasFullDisk
                 || bytes > Math.Min(shard.Options.LeaveOutBytesMin, shard.Store.Cache.BytesMax / MemoryDivisor));
     }
@@ -47,11 +47,11 @@ internal sealed class AbsentSites(ShardForExpiry shard)
             || (policy == AbsentNodePolicy.SkipIfSafe && LeftOutRule.KeepsPromisedWrites(map, partition, absent));
     }
 
-    private bool HaveAllBeenAwaited()
+    private bool HaveAllBeenAbsentLongEnough()
     {
         foreach (ushort node in _absent)
         {
-            if (!shard.Tombstones.Absent.HasBeenAwaited(node))
+            if (!shard.Tombstones.Absent.HasBeenAbsentLongEnough(node))
                 return false;
         }
         return _absent.Count > 0 && !shard.Tombstones.Absent.IsReconnecting;

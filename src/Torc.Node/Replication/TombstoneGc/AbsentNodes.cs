@@ -26,8 +26,8 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
     private long _reconnectingUntilMicros;
 
     /// <summary>
-    /// Whether a peer has just returned while this node lacked a majority. If this node was cut off, all its peers have
-    /// seemed absent, and those that it has not reached yet are probably healthy.
+    /// Whether a peer has just returned while this node reached no majority of the nodes. If it was cut off, all its
+    /// peers have seemed absent, and those that it has not reached yet are probably healthy.
     /// </summary>
     public bool IsReconnecting => shard.Now.MonotonicMicros < _reconnectingUntilMicros;
 
@@ -43,18 +43,24 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
             _absent.ForgetFormerMembers(view.Map!);
             _down.ForgetFormerMembers(view.Map!);
         }
+        if (_seen is not null && HasPeerReturnedToMinority(_seen, view))
+            _reconnectingUntilMicros = shard.Deadline(shard.Options.PeerSilenceMs);
+        _seen = view;
         foreach (PeerState peer in view.Peers)
         {
-            if (peer.IsUp && _seen?.IsUp(peer.Node.Id) == false)
-                OnReturned(peer.Node.Id, _seen);
+            // The time for which this node was cut off must not count toward a peer's next outage.
+            if (IsReconnecting && (peer.IsUp || peer.IsAlive))
+            {
+                _absent.Forget(peer.Node.Id);
+                _down.Forget(peer.Node.Id);
+            }
             _absent.Observe(peer.Node.Id, !peer.IsUp || HasReplicaCatchingUp(view.Map!, peer));
             _down.Observe(peer.Node.Id, !peer.IsUp && !peer.IsAlive);
         }
-        _seen = view;
     }
 
     /// <summary>Returns whether a node has been unreachable or catching up for the minimum wait.</summary>
-    public bool HasBeenAwaited(ushort node) => _absent.HasLasted(node, shard.Options.AbsenceMs);
+    public bool HasBeenAbsentLongEnough(ushort node) => _absent.HasLasted(node, shard.Options.AbsenceMs);
 
     /// <summary>Returns the policy in effect, which is never <see cref="AbsentNodePolicy.Auto"/>.</summary>
     public AbsentNodePolicy PolicyIn(ClusterMap map) => shard.Options.AbsentNodes switch
@@ -86,31 +92,9 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
             : null;
     }
 
-    /// <summary>The time for which this node may have been cut off does not count toward a peer's next outage.</summary>
-    private void OnReturned(ushort node, ClusterView before)
-    {
-        if (!ReachesMajorities(before))
-            _reconnectingUntilMicros = shard.Deadline(shard.Options.PeerSilenceMs);
-        if (!IsReconnecting)
-            return;
-        _absent.Forget(node);
-        _down.Forget(node);
-    }
-
-    /// <summary>Returns whether this node reaches a majority of the replicas of each of its partitions.</summary>
-    private static bool ReachesMajorities(ClusterView view)
-    {
-        foreach (ushort partition in view.Map!.PartitionsOf(view.Self))
-        {
-            ReadOnlySpan<ushort> replicas = view.Map.ReplicasOf(partition);
-            int up = 0;
-            foreach (ushort node in replicas)
-                up += view.IsUp(node) ? 1 : 0;
-            if (up <= replicas.Length / 2)
-                return false;
-        }
-        return true;
-    }
+    private static bool HasPeerReturnedToMinority(ClusterView before, ClusterView view) =>
+        before.Peers.Count(peer => before.IsUp(peer.Node.Id)) <= before.Peers.Length / 2
+        && view.Peers.Any(peer => peer.IsUp && !before.IsUp(peer.Node.Id));
 
     /// <summary>A node also reports the partitions that it does not store as catching up.</summary>
     private static bool HasReplicaCatchingUp(ClusterMap map, PeerState peer)
@@ -151,7 +135,7 @@ internal sealed class AbsentNodes(ShardForTombstoneGc shard)
         if (!shard.IsPersistent && Pressure.IsCritical)
             return true;
         // Two nodes that merely cannot reach each other would take turns in putting each other out of sync.
-        return (peer.IsUp || !peer.IsAlive) && HasBeenAwaited(peer.Node.Id);
+        return (peer.IsUp || !peer.IsAlive) && HasBeenAbsentLongEnough(peer.Node.Id);
     }
 
     private bool Allows(ClusterMap map, ushort partition, ReadOnlySpan<ushort> leftOut)

@@ -64,7 +64,7 @@ internal sealed class WatermarkOperation : Operation
 
     /// <summary>
     /// Sends the current step to the nodes that have not completed it. This node answers synchronously, which may
-    /// advance the agreement by several steps. It answers Close again until all nodes have confirmed it.
+    /// advance the agreement by several steps. This node repeats Close until all nodes have confirmed it.
     /// </summary>
     private void Ask()
     {

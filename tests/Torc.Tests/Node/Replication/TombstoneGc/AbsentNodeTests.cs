@@ -125,6 +125,29 @@ public sealed class AbsentNodeTests
         ShouldShowChanges(cluster, [0, 1, Absent]);
     }
 
+    /// <summary>The node's partitions have no majority without it, but its peers are not cut off.</summary>
+    [Fact]
+    public void With_two_replicas_a_crash_loop_does_not_hold_up_the_partitions_of_other_nodes()
+    {
+        var cluster = new LoopCluster(
+            3, partitions: 16, shards: 1, replicas: 2, storage: Churn.OnDisk,
+            options: Impatient with { AbsenceMs = 10_000, AbsentNodes = AbsentNodePolicy.Skip });
+        string tag = Enumerable.Range(0, 100).Select(static number => $"{{{number}}}")
+            .First(key => !cluster[0].ReplicasOf(key).Contains((ushort)Absent));
+        cluster.Kill(Absent);
+
+        for (int outage = 0; outage < 4; outage++)
+        {
+            Churn.Run(cluster, seconds: 7, prefix: tag);
+            cluster.RestartLinks(Absent);
+            cluster.Elapse(20);
+            cluster.Kill(Absent);
+        }
+        Churn.Run(cluster, seconds: 8, prefix: tag);
+
+        cluster[0].Records().ShouldBeLessThan(RecordsMax);
+    }
+
     [Fact]
     public void Short_outages_that_are_far_apart_do_not_add_up()
     {

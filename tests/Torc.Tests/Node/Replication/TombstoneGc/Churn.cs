@@ -13,13 +13,13 @@ internal static class Churn
     public static StorageOptions OnDisk { get; } = new() { SegmentBytes = 64 << 10 };
 
     /// <summary>Writes new keys that live for half a second. Returns the most records that the node had.</summary>
-    public static long Run(LoopCluster cluster, int seconds, int node = 0)
+    public static long Run(LoopCluster cluster, int seconds, int node = 0, string prefix = "brief")
     {
         long peak = 0;
         for (int tick = 0; tick < seconds * 10; tick++)
         {
             for (int key = 0; key < KeysPerSecond / 10; key++)
-                cluster[node].CallAndWait("SET", $"brief:{cluster.WallMs}:{key}", "v", "PX", "500").ShouldBe("+OK");
+                cluster[node].CallAndWait("SET", $"{prefix}:{cluster.WallMs}:{key}", "v", "PX", "500").ShouldBe("+OK");
             cluster.Elapse(100);
             peak = Math.Max(peak, cluster[node].Records());
         }
