@@ -60,7 +60,12 @@ internal sealed class WatermarkOperation : Operation
             Interrupt();
     }
 
-    public override void OnTimeout() => End();
+    public override void OnTimeout()
+    {
+        if (_agreement.Step == WatermarkStep.Hold)
+            Shard.Tombstones.Scheduler.OnHoldTimedOut();
+        End();
+    }
 
     /// <summary>
     /// Sends the current step to the nodes that have not completed it. This node answers synchronously, which may

@@ -70,6 +70,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     private long _oldestDueMicros = long.MaxValue, _oldestDueInPassMicros = long.MaxValue;
     private long _heldUpUntilMicros;
     private int _next, _extraLagMs;
+    private int _timelyAttemptsMax = BacklogAttemptsMax; // see OnHoldTimedOut
 
     /// <summary>
     /// How long the most overdue partition has waited for a watermark while the shard has had too many tombstones.
@@ -88,6 +89,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     public void OnEnded(ushort partition, bool wasRaised)
     {
         _inProgress.Remove(partition);
+        _timelyAttemptsMax = Math.Min(BacklogAttemptsMax, _timelyAttemptsMax + (wasRaised ? 1 : 0));
         int stepMs = Shorten(ExtraLagStepMs);
         _extraLagMs = Math.Clamp(
             wasRaised ? _extraLagMs - Math.Max(stepMs, _extraLagMs / 8) : (2 * _extraLagMs) + stepMs,
@@ -102,6 +104,16 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     {
         _inProgress.Remove(partition);
         Pause(partition, Shorten(PauseMs));
+    }
+
+    /// <summary>
+    /// Halves a cache's concurrent attempts. They share a few pulls and have a short timeout, so if there are too many,
+    /// none finishes, and the backlog that allows so many never ends. Each success allows one more again.
+    /// </summary>
+    public void OnHoldTimedOut()
+    {
+        if (shard.Store.Cache.Evicts)
+            _timelyAttemptsMax = Math.Max(shard.Options.ExchangesMax, _timelyAttemptsMax / 2);
     }
 
     /// <inheritdoc cref="Tombstones.RequestWatermark"/>
@@ -127,7 +139,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
             return;
         }
         int scale = map.PartitionLimitMultiplier; // above 1 on nodes with many partitions
-        int attemptsMax = AttemptsMaxIn(map) * scale;
+        int attemptsMax = Math.Min(AttemptsMaxIn(map), _timelyAttemptsMax) * scale;
         int owned = (map.PartitionCount - shard.Index + shard.ShardCount - 1) / shard.ShardCount;
         bool hurries = attemptsMax > AttemptsMax * scale || Pressure.IsExcessive;
         int examinedMax = hurries ? PartitionsPerTick * scale

@@ -3,10 +3,12 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
-/// <summary>Runs of <c>--mix all</c> that reach a rare situation.</summary>
+/// <summary>Simulator runs that reach a rare situation.</summary>
 public sealed class RegressionSeedTests
 {
     [Theory]
+    // A cache with a backlog of tombstones starts more agreements than can finish before their timeout.
+    [InlineData(1, "--provoke ScanNotFenced --minutes 0.15")]
     // A node passes a hold on, because its partition has moved away.
     [InlineData(130_531, "--healthy --minutes 0.3")]
     // After a restart, a scan finds a tombstone while a watermark is being agreed.
