@@ -152,8 +152,8 @@ public readonly ref struct ForwardReply
     public bool Refused { get; internal init; }
 
     /// <summary>
-    /// Whether an earlier attempt may have applied the refused request. Set only for requests that have a request ID
-    /// (<see cref="IdentifiedForwardMessage"/>).
+    /// Whether an earlier attempt may have applied the refused request. The coordinator may have assigned the request
+    /// ID itself, so a retry is safe only if the sender has that ID (<see cref="IdentifiedForwardMessage"/>).
     /// </summary>
     public bool MayBeApplied { get; internal init; }
 

@@ -78,6 +78,12 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
     public bool ChangesNothing => _request.Kind is CommandKind.Read or CommandKind.Lock or CommandKind.Chunk
         or CommandKind.PartitionCount or CommandKind.PartitionScan;
 
+    /// <summary>
+    /// Whether this update is sent without a request ID, for example because this node's map shows a single replica.
+    /// A coordinator whose map shows a move assigns an ID itself, but a retry from this node would lack that ID.
+    /// </summary>
+    private bool IsUpdateWithoutId => _request.Kind == CommandKind.ReadModifyWrite && !_hasRequestId;
+
     public ushort Coordinator => _node;
 
     /// <summary>
@@ -253,6 +259,8 @@ internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
             OnOutdated(newerStamp);
         else if (reply.MayBeApplied && !_request.SenderVersion.IsNone)
             HedgeOrFail("its coordinator could not finish it");
+        else if (reply.MayBeApplied && IsUpdateWithoutId)
+            Fail("its coordinator could not finish it");
         else if (!Shard.RefusedForwards.Defer(this, reply))
             RelayReply(reply);
         else if (TryRenew(reply) || !RetriesOnTick)

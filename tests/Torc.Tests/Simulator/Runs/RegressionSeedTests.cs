@@ -19,6 +19,8 @@ public sealed class RegressionSeedTests
     [InlineData(179_955_866_600_041, "--absence --minutes 0.6")]
     // A hold gets the same timestamp as the last commit of its key, which would repeat a feed version.
     [InlineData(179_955_690_000_193, "--feeds --minutes 0.1")]
+    // An update is forwarded to an only replica without a request ID, and the key moves away during its write.
+    [InlineData(179_956_876_500_264, "--rebalance --no-paging --minutes 0.5")]
     [Trait("Category", "Long")]
     public void The_run_breaks_no_invariant(ulong seed, string options)
     {
