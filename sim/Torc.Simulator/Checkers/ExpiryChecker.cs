@@ -48,6 +48,10 @@ public static class ExpiryChecker
             && key.FindSuperseding(setter, observed.Read, mutation => mutation.Kind == OperationKind.Expire) is null;
 
         long LatenessMsMax() => history.TimeDoubts.LatenessMsMax(
-            observed.Read, needsPeer: history.ReplicasRead(observed.Read) > 1, history.ClockErrorMsMax);
+            observed.Read, NeedsPeer(history, observed.Read), history.ClockErrorMsMax);
     }
+
+    /// <summary>After a move, the count of replicas read is nominal, and the key may have only one.</summary>
+    private static bool NeedsPeer(History history, Operation read) =>
+        history.ReplicasRead(read) > 1 && !(read.MayHaveMoved && read.ReplicasMin == 1);
 }

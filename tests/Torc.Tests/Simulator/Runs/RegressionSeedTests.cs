@@ -21,6 +21,8 @@ public sealed class RegressionSeedTests
     [InlineData(179_955_690_000_193, "--feeds --minutes 0.1")]
     // An update is forwarded to an only replica without a request ID, and the key moves away during its write.
     [InlineData(179_956_876_500_264, "--rebalance --no-paging --minutes 0.5")]
+    // After a move, a key's only replica restarts without its peer, and expires nothing until it learns the time.
+    [InlineData(179_956_961_800_465, "--transactions --nodes 1 --shards 1 --no-paging --minutes 0.25")]
     [Trait("Category", "Long")]
     public void The_run_breaks_no_invariant(ulong seed, string options)
     {
