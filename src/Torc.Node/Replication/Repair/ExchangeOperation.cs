@@ -429,6 +429,10 @@ internal sealed class ExchangeOperation(
                         Shard.View.Map!.Level >= ClusterLevel.ConflictPolicies && (RunsUntilCaughtUp || RestoresSync);
                     new TreeRootsMessage(Id, _wantsWatermarks, _wantsPromises)
                         .Write(Shard.Outbox.Immediate(exchange.Peer), partition);
+                    // The peer holds a catch-up back for this long while keys are locked. Each new request voids this
+                    // node's recent votes, so earlier retries could keep the locks from ever being resolved.
+                    if (_wantsPromises)
+                        DeadlineMicros = Math.Max(DeadlineMicros, Shard.Deadline(Shard.Options.OperationTimeoutMs));
                     break;
                 case ExchangeStep.AskNodes:
                     TreeNodesMessage.Write(

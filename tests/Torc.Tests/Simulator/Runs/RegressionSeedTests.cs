@@ -23,6 +23,8 @@ public sealed class RegressionSeedTests
     [InlineData(179_956_876_500_264, "--rebalance --no-paging --minutes 0.5")]
     // After a move, a key's only replica restarts without its peer, and expires nothing until it learns the time.
     [InlineData(179_956_961_800_465, "--transactions --nodes 1 --shards 1 --no-paging --minutes 0.25")]
+    // All replicas of a commit record are catching up, and their retries interrupt the recovery that they wait for.
+    [InlineData(179_957_048_400_352, "--sites 2,2,1 --transactions --minutes 0.7")]
     [Trait("Category", "Long")]
     public void The_run_breaks_no_invariant(ulong seed, string options)
     {
