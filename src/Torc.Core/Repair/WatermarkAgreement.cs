@@ -88,7 +88,8 @@ public sealed class WatermarkAgreement
     /// </summary>
     public bool Answered(ushort node, WatermarkStep step, WatermarkAnswer answer)
     {
-        // Close can wait long for hints. A node that has confirmed it may meanwhile find that the attempt is outdated.
+        // The Close step can take seconds, because it waits for hinted handoff. A node that has already confirmed the
+        // step may still refuse it, for example because it has since joined an attempt for a higher watermark.
         HasFailed |= Step == WatermarkStep.Close && step == Step && answer == WatermarkAnswer.Refused;
         if (step != Step || !Awaits(node) || answer == WatermarkAnswer.NotYet)
             return false;

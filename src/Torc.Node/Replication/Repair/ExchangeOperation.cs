@@ -429,8 +429,8 @@ internal sealed class ExchangeOperation(
                         Shard.View.Map!.Level >= ClusterLevel.ConflictPolicies && (RunsUntilCaughtUp || RestoresSync);
                     new TreeRootsMessage(Id, _wantsWatermarks, _wantsPromises)
                         .Write(Shard.Outbox.Immediate(exchange.Peer), partition);
-                    // The peer holds a catch-up back for this long while keys are locked. Each new request voids this
-                    // node's recent votes, so earlier retries could keep the locks from ever being resolved.
+                    // The peer delays a catch-up for up to an operation timeout while keys are locked. Do not retry
+                    // sooner, because each request invalidates this node's votes on the transactions with those locks.
                     if (_wantsPromises)
                         DeadlineMicros = Math.Max(DeadlineMicros, Shard.Deadline(Shard.Options.OperationTimeoutMs));
                     break;
