@@ -28,11 +28,16 @@ public sealed class SlowNodes
     /// </summary>
     public const long SlowAfterMicros = 750_000;
 
-    /// <summary>How long a node must look fast again before the verdict changes.</summary>
+    /// <summary>
+    /// How long a node must look fast again before the verdict changes. Slowness that lasts less than
+    /// <see cref="SlowAfterMicros"/> is subtracted instead of restarting this time, because on a network with jitter
+    /// even a healthy node stands out every few seconds, and would never recover.
+    /// </summary>
     public const long FastAfterMicros = 5_000_000;
 
     private readonly SortedDictionary<ushort, (long? Micros, bool IsSlow)> _reports = [];
-    private long _steadySinceMicros;
+    private long _evaluatedMicros, _slowSinceMicros;
+    private long _recoveryMicros; // the progress toward FastAfterMicros
 
     /// <summary>Whether this node considers itself slow.</summary>
     public bool IsOwnSlow { get; private set; }
@@ -50,7 +55,12 @@ public sealed class SlowNodes
     /// Restarts the observation, because the time so far says nothing about the node. For example, a sync that a pause
     /// of the process interrupted looks very slow, and the pause would count as the time for which it has been slow.
     /// </summary>
-    public void Restart(Instant now) => _steadySinceMicros = now.MonotonicMicros;
+    public void Restart(Instant now)
+    {
+        _evaluatedMicros = now.MonotonicMicros;
+        _slowSinceMicros = now.MonotonicMicros;
+        _recoveryMicros = 0;
+    }
 
     /// <summary>Reevaluates this node, and returns true if the verdict has changed. Call it periodically.</summary>
     /// <param name="ownMicros">This node's recent time.</param>
@@ -58,18 +68,16 @@ public sealed class SlowNodes
     /// <param name="now">The current time.</param>
     public bool Evaluate(long ownMicros, long latestMicros, Instant now)
     {
+        long elapsedMicros = now.MonotonicMicros - _evaluatedMicros;
+        _evaluatedMicros = now.MonotonicMicros;
         bool looksSlow = StandsOut(ownMicros, IsOwnSlow ? 2 : 1);
-        if (looksSlow == IsOwnSlow)
-        {
-            _steadySinceMicros = now.MonotonicMicros;
-            return false;
-        }
-        long steadyMicrosMin = IsOwnSlow ? FastAfterMicros : SlowAfterMicros + (ownMicros / 2);
-        if (now.MonotonicMicros - _steadySinceMicros < steadyMicrosMin || (looksSlow && latestMicros <= SlowFromMicros))
-            return false;
-        IsOwnSlow = looksSlow;
-        _steadySinceMicros = now.MonotonicMicros;
-        return true;
+        if (!looksSlow)
+            _slowSinceMicros = now.MonotonicMicros;
+        bool hasLasted = now.MonotonicMicros - _slowSinceMicros >= SlowAfterMicros + (ownMicros / 2);
+        _recoveryMicros = hasLasted ? 0 : Math.Max(0, _recoveryMicros + (looksSlow ? -elapsedMicros : elapsedMicros));
+        bool wasSlow = IsOwnSlow;
+        IsOwnSlow = wasSlow ? _recoveryMicros < FastAfterMicros : hasLasted && latestMicros > SlowFromMicros;
+        return IsOwnSlow != wasSlow;
     }
 
     /// <summary>Whether a time exceeds the threshold and the multiple of the peers' median.</summary>

@@ -21,6 +21,23 @@ public sealed class SlowNodesTests
         IsSlowAfter(1_000, SlowNodes.FastAfterMicros + 1_000_000).ShouldBeFalse();
     }
 
+    [Theory]
+    [InlineData(500_000, 3_000_000, false)] // jitter
+    [InlineData(500_000, 500_000, true)] // slow for half of the time
+    [InlineData(1_000_000, 4_000_000, true)] // each spell is long enough to mark a healthy node
+    public void A_slow_node_recovers_despite_rare_short_spells_of_slowness(long slowMicros, long fastMicros, bool stays)
+    {
+        SetPeerSyncTimes(1_000, 2_000);
+        IsSlowAfter(200_000, 2_000_000).ShouldBeTrue();
+        bool hasStayedSlow = true;
+        for (int spell = 0; spell < 20; spell++)
+        {
+            hasStayedSlow &= IsSlowAfter(1_000, fastMicros);
+            IsSlowAfter(200_000, slowMicros);
+        }
+        (hasStayedSlow, _disks.IsOwnSlow).ShouldBe((stays, stays));
+    }
+
     [Fact]
     public void A_pause_of_the_process_does_not_count_as_time_with_a_slow_disk()
     {

@@ -25,6 +25,8 @@ public sealed class RegressionSeedTests
     [InlineData(179_956_961_800_465, "--transactions --nodes 1 --shards 1 --no-paging --minutes 0.25")]
     // All replicas of a commit record are catching up, and their retries interrupt the recovery that they wait for.
     [InlineData(179_957_048_400_352, "--sites 2,2,1 --transactions --minutes 0.7")]
+    // A node is judged distant during a fault, and jitter then keeps interrupting its recovery.
+    [InlineData(179_957_729_200_142, "--only-transactions --nodes 3 --shards 3 --minutes 0.25")]
     [Trait("Category", "Long")]
     public void The_run_breaks_no_invariant(ulong seed, string options)
     {
