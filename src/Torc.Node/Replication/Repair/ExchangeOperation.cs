@@ -88,6 +88,7 @@ internal sealed class ExchangeOperation(
     private ReplicaSet _finished, // the sources that were pulled from
         _inSyncAtStart; // the finished sources that were in sync when their pull began
     private int _nextFetch, _merged, _fetchedInTick, _restFailures, _rowFailures;
+    private int _firstSource; // the index at which the search for the next peer starts
     private long _recheckMicros;
     private ulong _proposedWatermark, // the GC watermark that was being agreed on when the current pull began
         _peerWatermark, // the current peer's GC watermark
@@ -188,7 +189,7 @@ internal sealed class ExchangeOperation(
             Shard.GcWatermarks.ObservePeer(partition, PeerWatermarkMax);
         for (int tried = 0; tried < sources.Length; tried++)
         {
-            int i = (tried + (_rowFailures / RowFailuresMax)) % sources.Length;
+            int i = (_firstSource + tried) % sources.Length;
             if (_finished.Contains(i) || !Shard.View.IsUp(sources[i]))
                 continue;
             _exchange = new PartitionExchange(
@@ -343,7 +344,13 @@ internal sealed class ExchangeOperation(
             StartOver();
     }
 
-    public override void OnTimeout() => StartOver();
+    public override void OnTimeout()
+    {
+        // A peer can be up and yet never answer, for example because its disk has hung. The others may be enough.
+        if (_exchange is { Step: ExchangeStep.AskRoots } exchange)
+            AskLast(exchange.Peer);
+        StartOver();
+    }
 
     /// <summary>Ends a wait, or resets the per-tick row limit and continues fetching.</summary>
     public override void OnTick()
@@ -405,13 +412,16 @@ internal sealed class ExchangeOperation(
             return;
         // Repeated failures switch to another peer, because this peer may have lost a page of a large row. That page
         // cannot be fetched elsewhere, since each replica divides a row differently, but the entire row can.
-        _rowFailures++;
+        if (++_rowFailures % RowFailuresMax == 0)
+            AskLast(exchange.Peer);
         // Without space an immediate retry would fail again, in a busy loop with the peer.
         if (Shard.Store.IsMemoryFull || Shard.Store.IsDiskFull)
             _waitsForLog = true;
         else
             StartOver();
     }
+
+    private void AskLast(ushort peer) => _firstSource = Array.IndexOf(sources, peer) + 1;
 
     private void Advance()
     {
@@ -429,9 +439,10 @@ internal sealed class ExchangeOperation(
                         Shard.View.Map!.Level >= ClusterLevel.ConflictPolicies && (RunsUntilCaughtUp || RestoresSync);
                     new TreeRootsMessage(Id, _wantsWatermarks, _wantsPromises)
                         .Write(Shard.Outbox.Immediate(exchange.Peer), partition);
-                    // The peer delays a catch-up for up to an operation timeout while keys are locked. Do not retry
-                    // sooner, because each request invalidates this node's votes on the transactions with those locks.
-                    if (_wantsPromises)
+                    // The peer delays a catch-up for up to an operation timeout for each transaction that has locked
+                    // keys. Do not retry sooner, because each request invalidates this node's votes on those
+                    // transactions. Once the rule is met, RestFailuresMax limits the retries instead.
+                    if (_wantsPromises && !(RunsUntilCaughtUp && IsComplete()))
                         DeadlineMicros = Math.Max(DeadlineMicros, Shard.Deadline(Shard.Options.OperationTimeoutMs));
                     break;
                 case ExchangeStep.AskNodes:

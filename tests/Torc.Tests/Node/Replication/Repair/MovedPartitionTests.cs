@@ -52,6 +52,26 @@ public sealed class MovedPartitionTests
         cluster[slowest].LiveRecords().ShouldBe(Keys);
     }
 
+    /// <summary>The new replica asks in order, and waits for a write timeout only while it needs more.</summary>
+    [Theory]
+    [InlineData(0, 80_000)]
+    [InlineData(1, 80_000)]
+    [InlineData(2, 20_000)]
+    public void A_move_ends_although_a_replica_that_is_up_never_answers(int silent, int elapseMs)
+    {
+        NodeOptions patient = Options with { OperationTimeoutMs = 60_000, PeerSilenceMs = 600_000 };
+        var cluster = new LoopCluster(4, partitions: 1, shards: 1, options: patient);
+        ushort[] replicas = cluster[0].ReplicasOf("k");
+        int added = Enumerable.Range(0, 4).Single(node => !replicas.Contains((ushort)node));
+        cluster[0].CallAndWait("SET", "k", "v").ShouldBe("+OK");
+        cluster.Cut(replicas[silent], added);
+
+        ChangeReplicas(cluster, 4, elapseMs);
+
+        cluster[0].ReplicasOf("k").Length.ShouldBe(4);
+        cluster[added].LiveRecords().ShouldBe(1);
+    }
+
     /// <summary>Chooses two replicas other than node 0, which drives the change.</summary>
     private static (int First, int Second) TwoReplicas(ushort[] replicas)
     {
