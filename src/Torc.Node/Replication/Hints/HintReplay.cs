@@ -40,7 +40,7 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
     private long _nextWalkMicros;
     private long _bytesLeft;
     private int _partition;
-    private int _inFlight;
+    private int _inFlight, _deliveriesMax;
     private bool _isWalking;
     private bool _stoppedEarly;
     private bool _isParked;
@@ -55,6 +55,8 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
         if (_isParked || (!_isWalking && !TryBeginWalk()))
             return;
         _bytesLeft = shard.Options.HintReplayBytesPerTickMax;
+        _deliveriesMax =
+            shard.Options.HintReplaysMax * (shard.View.SiteRoundTripMs > 0 && IsRedirecting ? RedirectFactor : 1);
         int scansMax = ScansPerTickMax * Map.PartitionLimitMultiplier; // scales with the replicas per node
         for (int scans = 0; scans < scansMax && _isWalking && !_isParked && HasRoom; scans++)
             ScanNext();
@@ -113,10 +115,9 @@ internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
             shard, (ushort)_partition, target, record.Key.ToArray(), version, record.Row.ToArray(), row.Digest));
     }
 
-    private int DeliveriesMax =>
-        shard.Options.HintReplaysMax * (_leftOut.Count > 0 && shard.View.SiteRoundTripMs > 0 ? RedirectFactor : 1);
+    private bool IsRedirecting => _leftOut.Values.Any(nodes => !nodes.All(shard.View.IsUp));
 
-    private bool HasRoom => _inFlight + _found.Count < DeliveriesMax && _bytesLeft > 0 && !shard.Operations.IsFull;
+    private bool HasRoom => _inFlight + _found.Count < _deliveriesMax && _bytesLeft > 0 && !shard.Operations.IsFull;
 
     private bool TryBeginWalk()
     {

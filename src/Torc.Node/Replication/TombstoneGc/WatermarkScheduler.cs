@@ -70,7 +70,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     private long _oldestDueMicros = long.MaxValue, _oldestDueInPassMicros = long.MaxValue;
     private long _heldUpUntilMicros;
     private int _next, _extraLagMs;
-    private int _timelyAttemptsMax = BacklogAttemptsMax; // see OnHoldTimedOut
+    private int _timelyAttemptsMax = int.MaxValue; // see OnHoldTimedOut
 
     /// <summary>
     /// How long the most overdue partition has waited for a watermark while the shard has had too many tombstones.
@@ -89,7 +89,8 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     public void OnEnded(ushort partition, bool wasRaised)
     {
         _inProgress.Remove(partition);
-        _timelyAttemptsMax = Math.Min(BacklogAttemptsMax, _timelyAttemptsMax + (wasRaised ? 1 : 0));
+        if (wasRaised && _timelyAttemptsMax < int.MaxValue)
+            _timelyAttemptsMax++;
         int stepMs = Shorten(ExtraLagStepMs);
         _extraLagMs = Math.Clamp(
             wasRaised ? _extraLagMs - Math.Max(stepMs, _extraLagMs / 8) : (2 * _extraLagMs) + stepMs,
@@ -113,7 +114,7 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     public void OnHoldTimedOut()
     {
         if (shard.Store.Cache.Evicts)
-            _timelyAttemptsMax = Math.Max(shard.Options.ExchangesMax, _timelyAttemptsMax / 2);
+            _timelyAttemptsMax = Math.Max(shard.WatermarkPullsMax, Math.Min(_timelyAttemptsMax, _inProgress.Count) / 2);
     }
 
     /// <inheritdoc cref="Tombstones.RequestWatermark"/>
@@ -139,9 +140,10 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
             return;
         }
         int scale = map.PartitionLimitMultiplier; // above 1 on nodes with many partitions
-        int attemptsMax = Math.Min(AttemptsMaxIn(map), _timelyAttemptsMax) * scale;
+        int attemptsMax = AttemptsMaxIn(map) * scale;
         int owned = (map.PartitionCount - shard.Index + shard.ShardCount - 1) / shard.ShardCount;
         bool hurries = attemptsMax > AttemptsMax * scale || Pressure.IsExcessive;
+        attemptsMax = Math.Min(attemptsMax, _timelyAttemptsMax);
         int examinedMax = hurries ? PartitionsPerTick * scale
             : Math.Min(PartitionsPerTick * scale, Math.Max(PartitionsPerTick, owned / TicksPerPass));
         for (int left = Math.Min(examinedMax, owned); left > 0 && _inProgress.Count < attemptsMax; left--)

@@ -1,5 +1,6 @@
 using Torc.Node;
 using Torc.Storage;
+using Torc.Tests.Node.Replication.Eviction;
 using Torc.Tests.Node.Replication.Expiry;
 using Torc.Tests.Node.Replication.HotKeys;
 
@@ -23,6 +24,48 @@ public sealed class OverloadedCollectionTests
 
         // The keys of the seconds by which a watermark lags, and those that arrive during an agreement.
         cluster[0].TombstoneCount().ShouldBeLessThan((Partitions * PerRound) + (5 * KeysPerTick * TicksPerSecond));
+    }
+
+    [Fact]
+    public void A_cache_whose_agreements_time_out_runs_only_as_many_as_it_has_pulls()
+    {
+        var options = new NodeOptions
+        {
+            TombstoneAgeMs = 3_000,
+            RepairIntervalMs = 3_600_000,
+            Eviction = Caches.Policy("allkeys-lru"),
+            DataBytesMax = 64 << 20,
+        };
+        var cluster = new LoopCluster(3, partitions: 1_024, shards: 1, options: options);
+        cluster.Repeat("SET key:# v PX 100", 1_000);
+        cluster.Cut(1, 2);
+        cluster.Elapse(20_000);
+
+        // Each agreement is one operation, and so is its pull.
+        PeakOperations(cluster, node: 0, seconds: 10).ShouldBeInRange(1, 2 * options.ExchangesMax);
+    }
+
+    [Fact]
+    public void A_node_that_returns_gets_its_hints_at_the_usual_pace_although_it_was_left_out()
+    {
+        var cluster = new LoopCluster(4, partitions: 1, shards: 1, dataCenters: 2, replicas: 1)
+        {
+            Distances = new(2, FirstToSecond: 80_000, FirstToThird: 0, SecondToThird: 0),
+        };
+        cluster.Elapse(5_000);
+        ushort[] replicas = cluster[0].ReplicasOf("k");
+        LoopNode writer = cluster[replicas[0]];
+        writer.Call("TORC.CONSISTENCY", "WRITE", "ONE").ShouldBe("+OK");
+        cluster.Kill(replicas[1]);
+        writer.SendAll(Enumerable.Range(0, 1_000).Select(static key => $"SET key:{key} v"));
+        cluster.Elapse(2_000);
+        int holder = Enumerable.Range(0, 4).Single(node => cluster[node].HintBytesFor(replicas[1]) > 0);
+        cluster[holder].ShardTurn(0, shard => shard.HintReplay.Redirect(0, [replicas[1]]));
+
+        cluster.RestartLinks(replicas[1]);
+        cluster.Cut(replicas[1], holder);
+
+        PeakOperations(cluster, holder, seconds: 2).ShouldBe(cluster.Options.HintReplaysMax);
     }
 
     [Fact]
@@ -112,6 +155,17 @@ public sealed class OverloadedCollectionTests
         3, partitions, shards: 1,
         options: new() { AbsentNodes = policy, LeaveOutBytesMin = 64 << 10, TombstoneAgeMs = 3_000 },
         storage: new StorageOptions { SegmentBytes = 64 << 10, ResidentBytesMax = 256 << 10 });
+
+    private static int PeakOperations(LoopCluster cluster, int node, int seconds)
+    {
+        int peak = 0;
+        for (int tick = 0; tick < seconds * TicksPerSecond; tick++)
+        {
+            cluster.Elapse(TickMs);
+            peak = Math.Max(peak, cluster[node].Node.Shards[0].Operations.Count);
+        }
+        return peak;
+    }
 
     /// <summary>Writes keys that expire at once, while each message takes a tick.</summary>
     private void RunWithSlowLinks(LoopCluster cluster, int seconds, int keysPerTick)
