@@ -13,6 +13,7 @@ internal sealed class TombstoneList
     private long _stragglersEnd; // the position after the last straggler
     private int _kept;
     private long _keptUntilMs, _addedUntilMs; // the watermarks that all kept and all added entries need
+    private long _briefEnd, _briefStragglersEnd, _briefUntilMs; // the same, for the entries without a client's ID
 
     public int Count => _entries.Count;
 
@@ -31,10 +32,12 @@ internal sealed class TombstoneList
 
     /// <summary>
     /// Returns whether the list has tombstones that the other replicas may have collected already, and this watermark
-    /// would empty it, so that it leaves no new stragglers.
+    /// would empty it, so that it leaves no new stragglers. Entries with a client's request ID stay for a minute on all
+    /// replicas, so other stragglers do not wait for them.
     /// </summary>
     public bool CanClearStragglersAt(long watermarkMs) =>
-        Start < _stragglersEnd && watermarkMs >= Math.Max(_keptUntilMs, _addedUntilMs);
+        (Start < _stragglersEnd && watermarkMs >= Math.Max(_keptUntilMs, _addedUntilMs))
+        || (Start < _briefStragglersEnd && watermarkMs >= _briefUntilMs);
 
     /// <summary>Counts the entries, except those of which it is known that this watermark is too early.</summary>
     public int CountCollectableAt(long watermarkMs) => watermarkMs >= _keptUntilMs ? Count : Count - _kept;
@@ -50,17 +53,22 @@ internal sealed class TombstoneList
             WaitingSinceMicros = nowMicros;
         LastArrivalMicros = nowMicros;
         _addedUntilMs = Math.Max(_addedUntilMs, entry.CollectableAtMs);
-        _entries.Enqueue(entry);
+        Append(entry);
     }
 
     /// <summary>Asks for one more watermark, to collect all entries so far.</summary>
-    public void MarkStragglers() => _stragglersEnd = End;
+    public void MarkStragglers()
+    {
+        _stragglersEnd = End;
+        _briefStragglersEnd = _briefEnd;
+    }
 
     public void BeginCollection(long nowMicros)
     {
         _kept = 0;
         _keptUntilMs = 0;
         _addedUntilMs = 0;
+        _briefUntilMs = 0;
         WaitingSinceMicros = nowMicros;
     }
 
@@ -73,7 +81,7 @@ internal sealed class TombstoneList
     /// <summary>Puts back an entry that the current collection cannot remove, although other replicas may.</summary>
     public void Keep(in ListedTombstone entry)
     {
-        _entries.Enqueue(entry);
+        Append(entry);
         MarkStragglers();
         _kept++;
         _keptUntilMs = Math.Max(_keptUntilMs, entry.CollectableAtMs);
@@ -89,6 +97,7 @@ internal sealed class TombstoneList
             return;
         _keptUntilMs = Math.Min(_keptUntilMs, newMs);
         _addedUntilMs = Math.Min(_addedUntilMs, newMs);
+        _briefUntilMs = Math.Min(_briefUntilMs, newMs);
         for (int left = _entries.Count; left > 0; left--)
         {
             ListedTombstone entry = _entries.Dequeue();
@@ -102,5 +111,14 @@ internal sealed class TombstoneList
     {
         if (_entries.Capacity > Math.Max(TombstoneLists.EntriesPerPartitionMin / 2, 4 * _entries.Count))
             _entries.TrimExcess(2 * _entries.Count);
+    }
+
+    private void Append(in ListedTombstone entry)
+    {
+        _entries.Enqueue(entry);
+        if (entry.HoldsClientId)
+            return;
+        _briefEnd = End;
+        _briefUntilMs = Math.Max(_briefUntilMs, entry.CollectableAtMs);
     }
 }

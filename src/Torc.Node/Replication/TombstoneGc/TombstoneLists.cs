@@ -173,12 +173,17 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
     private ListedTombstone EntryFor(in RecordKey key, in RowView tombstone)
     {
         long arrivalMs = (long)(shard.Clock.Read(shard.Now) >> Version.CounterBits), idsExpireMs = 0;
+        bool holdsClientId = false;
         for (ReadOnlySpan<byte> ids = tombstone.RequestIds; RowRequestIds.TryRead(ref ids, out RowRequestEntry entry);)
-            idsExpireMs = Math.Max(idsExpireMs, entry.WrittenMs + LifetimeMsOf(entry.Id));
+        {
+            long expiresMs = entry.WrittenMs + LifetimeMsOf(entry.Id);
+            idsExpireMs = Math.Max(idsExpireMs, expiresMs);
+            holdsClientId |= entry.Id.Node == RequestId.ClientSuppliedNode && expiresMs > arrivalMs;
+        }
         bool holdsIds = idsExpireMs > arrivalMs;
         long atMs = Math.Max(tombstone.MaxVersion.WallMs + 1, arrivalMs);
         if (holdsIds)
             atMs = Math.Max(atMs + RequestHoldMs, idsExpireMs - WatermarkScheduler.UsualLagMs(shard.Options));
-        return new ListedTombstone(key, tombstone.MaxVersion, atMs, holdsIds);
+        return new ListedTombstone(key, tombstone.MaxVersion, atMs, holdsIds, holdsClientId);
     }
 }

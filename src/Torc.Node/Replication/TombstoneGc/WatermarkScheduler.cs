@@ -223,8 +223,8 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
         if (Pressure.IsSpaceShort
             || collectable * Math.Max(waitedMs, RoundWaitMs) >= TombstonesPerRound(map) * RoundWaitMs)
             return true;
-        return collectable > 0 && (list.WaitingSinceMicros <= oldMicros
-            || (list.CanClearStragglersAt(watermarkMs) && list.LastArrivalMicros <= shard.Deadline(-Shorten(QuietMs))));
+        return (collectable > 0 && list.WaitingSinceMicros <= oldMicros)
+            || (list.CanClearStragglersAt(watermarkMs) && list.LastArrivalMicros <= shard.Deadline(-Shorten(QuietMs)));
     }
 
     /// <summary>

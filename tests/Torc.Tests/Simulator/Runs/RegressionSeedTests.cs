@@ -27,6 +27,8 @@ public sealed class RegressionSeedTests
     [InlineData(179_957_048_400_352, "--sites 2,2,1 --transactions --minutes 0.7")]
     // A node is judged distant during a fault, and jitter then keeps interrupting its recovery.
     [InlineData(179_957_729_200_142, "--only-transactions --nodes 3 --shards 3 --minutes 0.25")]
+    // A restarted replica keeps tombstones that the others have collected, behind one with a client's request ID.
+    [InlineData(179_957_842_600_118, "--feeds --minutes 0.1")]
     [Trait("Category", "Long")]
     public void The_run_breaks_no_invariant(ulong seed, string options)
     {

@@ -42,6 +42,26 @@ public sealed class WatermarkSchedulerTests
     }
 
     [Fact]
+    public void A_request_id_that_a_client_supplied_keeps_only_its_own_tombstone_for_a_minute()
+    {
+        var cluster = new LoopCluster(3, partitions: 1, shards: 1, options: new() { TombstonesPerRound = 8 });
+        cluster[0].Call("SET", "k", "v");
+        cluster[0].Call("TORC.REQUEST", "id", "DEL", "k").ShouldBe(":1");
+        for (int key = 0; key < 10; key++)
+            cluster[0].Call("SET", $"k{key}", "v", "PX", "100");
+
+        cluster.Elapse(15_000);
+        cluster[0].TombstoneCount().ShouldBe(1);
+        int raised = cluster.CountEvents(NodeEventKind.FloorRaised);
+
+        cluster.Elapse(40_000);
+        cluster.CountEvents(NodeEventKind.FloorRaised).ShouldBe(raised);
+
+        cluster.Elapse(10_000);
+        cluster[0].TombstoneCount().ShouldBe(0);
+    }
+
+    [Fact]
     public void Attempts_that_lose_a_participant_do_not_make_the_next_watermark_older()
     {
         var cluster = new LoopCluster(3, partitions: 1, shards: 1, options: new() { TombstoneAgeMs = AgeMs });
