@@ -77,7 +77,7 @@ internal sealed class CatchUp(ShardForRepair shard)
     /// Pulls for tombstone collection have a limit of their own, so that neither they nor other repairs can starve.
     /// It is higher, because they find few differences and mostly wait. In a cache, nearly all of them list rows.
     /// </summary>
-    public int WatermarkPullsMax =>
+    private int WatermarkPullsMax =>
         shard.Store.Cache.Evicts ? WatermarkListingsMax : shard.Options.ExchangesMax * WatermarkPullFactor;
 
     /// <summary>

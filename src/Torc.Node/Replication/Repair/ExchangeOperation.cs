@@ -218,6 +218,10 @@ internal sealed class ExchangeOperation(
     private bool PullsFromRemainingPeers =>
         _restFailures < RestFailuresMax && Shard.View.Map!.IsIncomingReplica(partition, Shard.View.Self);
 
+    /// <summary>Whether the rule is met, and the peer stays a replica, so its writes can be pulled later.</summary>
+    private bool CanDoWithout(ushort peer) =>
+        RunsUntilCaughtUp && IsComplete() && Shard.View.Map!.MoveTargetsOf(partition).Contains(peer);
+
     private bool IsComplete()
     {
         if (_finished.Count == sources.Length)
@@ -347,7 +351,7 @@ internal sealed class ExchangeOperation(
     public override void OnTimeout()
     {
         // A peer can be up and yet never answer, for example because its disk has hung. The others may be enough.
-        if (_exchange is { Step: ExchangeStep.AskRoots } exchange)
+        if (_exchange is { Step: not ExchangeStep.ScanLocal } exchange)
             AskLast(exchange.Peer);
         StartOver();
     }
@@ -441,8 +445,8 @@ internal sealed class ExchangeOperation(
                         .Write(Shard.Outbox.Immediate(exchange.Peer), partition);
                     // The peer delays a catch-up for up to an operation timeout for each transaction that has locked
                     // keys. Do not retry sooner, because each request invalidates this node's votes on those
-                    // transactions. Once the rule is met, RestFailuresMax limits the retries instead.
-                    if (_wantsPromises && !(RunsUntilCaughtUp && IsComplete()))
+                    // transactions.
+                    if (_wantsPromises && !CanDoWithout(exchange.Peer))
                         DeadlineMicros = Math.Max(DeadlineMicros, Shard.Deadline(Shard.Options.OperationTimeoutMs));
                     break;
                 case ExchangeStep.AskNodes:

@@ -27,7 +27,6 @@ internal sealed class ShardForTombstoneGc(Shard shard) : ShardCore(shard)
     // Whether the replica counts toward a consistency level, which is limited to this data center if isLocal is set.
     public bool CanServe(int partition, bool isLocal) => Shard.CanServe(partition, isLocal);
     public bool IsOnDisk(long offset) => Shard.IsOnDisk(offset); // the log is synced this far, or need not be
-    public int WatermarkPullsMax => Shard.CatchUp.WatermarkPullsMax; // the concurrent pulls for agreements
     public void SetInSync(ushort partition, bool isInSync) => Shard.SetInSync(partition, isInSync);
 
     // Shared by all shards of the node.

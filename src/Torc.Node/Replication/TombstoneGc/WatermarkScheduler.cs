@@ -113,8 +113,9 @@ internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
     /// </summary>
     public void OnHoldTimedOut()
     {
+        int attempts = Math.Min(_timelyAttemptsMax, _inProgress.Count);
         if (shard.Store.Cache.Evicts)
-            _timelyAttemptsMax = Math.Max(shard.WatermarkPullsMax, Math.Min(_timelyAttemptsMax, _inProgress.Count) / 2);
+            _timelyAttemptsMax = Math.Max(shard.Options.ExchangesMax, attempts / 2);
     }
 
     /// <inheritdoc cref="Tombstones.RequestWatermark"/>

@@ -1,6 +1,7 @@
 using Torc.Core.Topology;
 using Torc.Node;
 using Torc.Node.Cluster.Control;
+using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Repair;
 
@@ -70,6 +71,26 @@ public sealed class MovedPartitionTests
 
         cluster[0].ReplicasOf("k").Length.ShouldBe(4);
         cluster[added].LiveRecords().ShouldBe(1);
+    }
+
+    [Fact]
+    public void A_move_ends_although_the_disk_reads_of_a_replica_hang()
+    {
+        const int Keys = 300;
+        var cluster = new LoopCluster(
+            4, partitions: 1, shards: 1, options: Options,
+            storage: new StorageOptions { SegmentBytes = 16 << 10, ResidentBytesMax = 64 << 10 });
+        ushort[] replicas = cluster[0].ReplicasOf("k");
+        int added = Enumerable.Range(0, 4).Single(node => !replicas.Contains((ushort)node));
+        for (int key = 0; key < Keys; key++)
+            cluster[0].CallAndWait("SET", $"k{key}", new string('v', 1_000)).ShouldBe("+OK");
+        cluster.Elapse(1_000);
+        cluster[replicas[0]].HeldReads = [];
+
+        ChangeReplicas(cluster, 4, elapseMs: 20_000);
+
+        cluster[0].ReplicasOf("k").Length.ShouldBe(4);
+        cluster[added].LiveRecords().ShouldBe(Keys);
     }
 
     /// <summary>Chooses two replicas other than node 0, which drives the change.</summary>

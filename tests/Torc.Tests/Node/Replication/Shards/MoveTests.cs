@@ -172,10 +172,13 @@ public class MoveTests
     /// The other two replicas are a majority, but copying from them alone would lose the write, because the only
     /// replica that has it drops its data after the move.
     /// </summary>
-    [Fact]
-    public void A_write_at_level_ONE_on_a_departing_replica_is_transferred()
+    [Theory]
+    [InlineData(2_000, 2_000)]
+    [InlineData(60_000, 20_000)]
+    public void A_write_at_level_ONE_on_a_departing_replica_is_transferred(int timeoutMs, int silentMs)
     {
-        var cluster = new LoopCluster(Nodes);
+        var options = new NodeOptions { OperationTimeoutMs = timeoutMs, PeerSilenceMs = 600_000 };
+        var cluster = new LoopCluster(Nodes, options: options);
         Fill(cluster, "before");
         ClusterMap map = cluster[0].Node.View.Map!;
         ushort[] current = map.ReplicasOf(0).ToArray();
@@ -188,7 +191,7 @@ public class MoveTests
         foreach (ushort newcomer in newcomers)
             cluster.Cut(current[2], newcomer);
         BeginMoveToTwoNewcomers(cluster);
-        cluster.Elapse(2_000);
+        cluster.Elapse(silentMs);
         cluster[current[0]].Node.View.Map!.IsChanging.ShouldBeTrue("a majority was copied, and the third is not known to be down");
         foreach (ushort newcomer in newcomers)
             cluster.Heal(current[2], newcomer);
