@@ -273,14 +273,16 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     /// </summary>
     /// <remarks>
     /// A linearizable read rewrites at once: it queues behind the writes that this node coordinates, and so does not
-    /// disturb them. A read of siblings (concurrent values of a key) only retries, because a rewrite would keep just
-    /// one value.
+    /// disturb them. So does a read whose repair an expired promise prevents, because every retry would end the same
+    /// way. A read of siblings (concurrent values of a key) only retries, because a rewrite would keep just one value.
     /// </remarks>
     public void OnPreempted(Version promised)
     {
         Shard.Clock.Observe(promised);
         _preemptions++;
-        if (Request.Policy == KeyspacePolicy.Siblings ? MayCoordinate : _preemptions < PreemptionsMax && !Request.IsLinearizable)
+        bool retries =
+            _preemptions < PreemptionsMax && !Request.IsLinearizable && (!_read.NeedsRewrite || _read.IsRepaired);
+        if (Request.Policy == KeyspacePolicy.Siblings ? MayCoordinate : retries)
         {
             AbandonAttempt();
             Park(null);

@@ -92,6 +92,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _merged.ClearAndTrim(keptBytesMax);
         _scratch.ClearAndTrim(keptBytesMax);
         _hasMerged = _isActive = false;
+        _fenced = ReplicaSet.Empty;
     }
 
     private ShardForQuorum Shard => operation.Shard;

@@ -29,6 +29,8 @@ public sealed class RegressionSeedTests
     [InlineData(179_957_729_200_142, "--only-transactions --nodes 3 --shards 3 --minutes 0.25")]
     // A restarted replica keeps tombstones that the others have collected, behind one with a client's request ID.
     [InlineData(179_957_842_600_118, "--feeds --minutes 0.1")]
+    // Only a rewrite can spread a row past an expired promise, and the timeout leaves no time to retry before that.
+    [InlineData(179_958_002_000_127, "--indexes --minutes 0.5")]
     [Trait("Category", "Long")]
     public void The_run_breaks_no_invariant(ulong seed, string options)
     {
