@@ -110,7 +110,7 @@ internal sealed class WatchedKey
     private bool MayHaveErased(Version watermark, Absence then)
     {
         long oldestMs = _sinceMs - (2 * _node.View.Clock.SkewMsMax);
-        if (watermark == GcWatermarks.VersionOf(watermark.Stamp)
+        if (GcWatermarks.IsImplicitDelete(watermark)
             && GcWatermarks.FollowsArrivals(_node.View.Map, _node.Options))
             return watermark.WallMs >= oldestMs && watermark > then.Newest;
         oldestMs -= TimestampLagMsMax;

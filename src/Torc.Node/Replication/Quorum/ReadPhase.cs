@@ -5,6 +5,7 @@ using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.TombstoneGc;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Quorum;
@@ -364,8 +365,15 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// timestamp, and an actor (writer ID) that is at most 65,535 higher.
     /// </summary>
     private bool MayLackMergedRow(Version newer) =>
-        View(_mergedVersion, _merged).HasRequestIds && !IsRemote(_mergedVersion, _merged)
+        View(_mergedVersion, _merged).HasRequestIds && !IsRemote(_mergedVersion, _merged) && !WasCollected(newer)
         && (newer.Stamp != _mergedVersion.Stamp || newer.ActorValue - _mergedVersion.ActorValue > ushort.MaxValue);
+
+    /// <summary>
+    /// Whether the merged row is a tombstone, and its repair was superseded only by the replica's GC watermark. That is
+    /// no race, because the watermark stands in for the tombstone.
+    /// </summary>
+    private bool WasCollected(Version winner) =>
+        GcWatermarks.IsImplicitDelete(winner) && LocalRows.IsTombstone(View(_mergedVersion, _merged));
 
     /// <summary>
     /// Restarts the read, and returns true, if its merged row is a SET that a replica has never stored, and now cannot.
@@ -374,7 +382,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     private bool TryRestartAfterRace(Version winner)
     {
         if (_quorum.Decision != ReadDecision.Repair || owner is not ReadOperation { CanRestart: true } reader
-            || !ReplicaRequests.MayBePlainWrite(View(_mergedVersion, _merged)) || IsRemote(_mergedVersion, _merged))
+            || !ReplicaRequests.MayBePlainWrite(View(_mergedVersion, _merged)) || IsRemote(_mergedVersion, _merged)
+            || WasCollected(winner))
             return false;
         reader.Restart(winner);
         return true;

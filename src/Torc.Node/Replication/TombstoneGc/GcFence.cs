@@ -61,7 +61,7 @@ internal sealed class GcFence(ShardForTombstoneGc shard)
     /// </summary>
     public static bool HasRejected(ClusterMap map, in WriteReply reply) =>
         map.Level >= ClusterLevel.FinalFenceRejections && reply.Status == WriteStatus.Promised
-        && reply.Winner == GcWatermarks.VersionOf(reply.Winner.Stamp);
+        && GcWatermarks.IsImplicitDelete(reply.Winner);
 
     /// <summary>Returns whether this replica must not hold a timestamp that it has closed without some node.</summary>
     public bool IsCanceled(ushort partition, ulong stamp) => stamp <= _canceledUpTo[partition];

@@ -80,6 +80,9 @@ internal sealed class GcWatermarks
     /// </summary>
     public static Version VersionOf(ulong stamp) => new(stamp, ulong.MaxValue);
 
+    /// <summary>Returns whether a version is that of a watermark (<see cref="VersionOf"/>), not of a write.</summary>
+    public static bool IsImplicitDelete(Version version) => version == VersionOf(version.Stamp);
+
     /// <summary>
     /// Returns whether a tombstone is collected only under a watermark that has passed its arrival. A watermark then
     /// cannot hide anything that happened after its own time. Caches and older releases go by the version alone.

@@ -31,6 +31,8 @@ public sealed class RegressionSeedTests
     [InlineData(179_957_842_600_118, "--feeds --minutes 0.1")]
     // Only a rewrite can spread a row past an expired promise, and the timeout leaves no time to retry before that.
     [InlineData(179_958_002_000_127, "--indexes --minutes 0.5")]
+    // A hint waits for the read of a tombstone that two replicas have collected, and the next watermark for the hint.
+    [InlineData(179_958_074_700_374, "--paging --minutes 0.25")]
     [Trait("Category", "Long")]
     public void The_run_breaks_no_invariant(ulong seed, string options)
     {

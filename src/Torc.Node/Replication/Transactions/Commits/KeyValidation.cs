@@ -99,7 +99,7 @@ internal sealed class KeyValidation(ShardForCommits shard)
         // A read that found no value must not rely on a replica that has one, even below the watermark. An eviction
         // keeps the value's version, so it may have reached only the replica that was read.
         bool contradictsRead = !key.IsWrite && !key.IsPromised && row.IsLive(shard.Now.WallMs)
-            && key.Entry.Stamp == GcWatermarks.VersionOf(key.Entry.Stamp.Stamp);
+            && GcWatermarks.IsImplicitDelete(key.Entry.Stamp);
         bool isValid = (mayLag && version < key.ValidBelow && !contradictsRead) || row.Digest == key.Digest;
         if (isValid && mayLag && !shard.PeerContacts.TryVouch(prepare.Batch, key, row))
             return KeyVote.Conflict;
