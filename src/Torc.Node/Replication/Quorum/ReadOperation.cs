@@ -273,15 +273,14 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     /// </summary>
     /// <remarks>
     /// A linearizable read rewrites at once: it queues behind the writes that this node coordinates, and so does not
-    /// disturb them. So does a read whose repair an expired promise prevents, because every retry would end the same
+    /// disturb them. So does a read that expired promises keep from a quorum, because every retry would end the same
     /// way. A read of siblings (concurrent values of a key) only retries, because a rewrite would keep just one value.
     /// </remarks>
     public void OnPreempted(Version promised)
     {
         Shard.Clock.Observe(promised);
         _preemptions++;
-        bool retries =
-            _preemptions < PreemptionsMax && !Request.IsLinearizable && (!_read.NeedsRewrite || _read.IsRepaired);
+        bool retries = _preemptions < PreemptionsMax && !Request.IsLinearizable && !_read.CanOnlyRewrite;
         if (Request.Policy == KeyspacePolicy.Siblings ? MayCoordinate : retries)
         {
             AbandonAttempt();

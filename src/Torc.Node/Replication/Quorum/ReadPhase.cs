@@ -113,6 +113,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// <summary>An expired promise has rejected the repair, and will do so until the row is rewritten.</summary>
     public bool NeedsRewrite => !_fenced.IsEmpty;
 
+    /// <summary>Whether the replicas that have not rejected the repair in this way are too few for the read.</summary>
+    public bool CanOnlyRewrite => NeedsRewrite && !_rule.IsMetBy(operation.InSyncReplicas.Except(_fenced));
+
     /// <summary>
     /// Starts the read with the local row as its first answer. The rule must require more than one replica.
     /// </summary>
@@ -370,10 +373,12 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
 
     /// <summary>
     /// Whether the merged row is a tombstone, and its repair was superseded only by the replica's GC watermark. That is
-    /// no race, because the watermark stands in for the tombstone.
+    /// no race, because the watermark stands in for the tombstone. It does not in a cache: a new eviction can lie below
+    /// the watermark, and a replica that is catching up could still fetch the value from a peer that has missed it.
     /// </summary>
     private bool WasCollected(Version winner) =>
-        GcWatermarks.IsImplicitDelete(winner) && LocalRows.IsTombstone(View(_mergedVersion, _merged));
+        GcWatermarks.IsImplicitDelete(winner) && LocalRows.IsTombstone(View(_mergedVersion, _merged))
+        && GcWatermarks.FollowsArrivals(operation.Map, Shard.Options);
 
     /// <summary>
     /// Restarts the read, and returns true, if its merged row is a SET that a replica has never stored, and now cannot.
