@@ -24,7 +24,10 @@ public readonly record struct ExchangeWatermarks(ulong Own, ulong PeerProvenLive
     /// </summary>
     public ulong UntrustedBelow => PeerProvenLiveUpTo >= Own ? 0 : Own;
 
+    /// <summary>Whether tombstones at or below the watermark are fetched too, because they may be evictions.</summary>
+    public bool CopiesOldTombstones { get; init; }
+
     /// <summary>Whether to skip a row that the peer has and the local replica lacks.</summary>
-    public bool Skips(in RangeEntry theirs) =>
-        theirs.MaxVersion.Stamp <= Own && (UntrustedBelow != 0 || theirs.Digest == Torc.Core.Rows.RowView.Tombstone(theirs.MaxVersion).Digest);
+    public bool Skips(in RangeEntry theirs) => theirs.MaxVersion.Stamp <= Own && (UntrustedBelow != 0
+        || (!CopiesOldTombstones && theirs.Digest == Torc.Core.Rows.RowView.Tombstone(theirs.MaxVersion).Digest));
 }

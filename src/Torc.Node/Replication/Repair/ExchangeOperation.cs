@@ -308,7 +308,10 @@ internal sealed class ExchangeOperation(
         if (RestoresSync)
             Shard.GcWatermarks.ObservePeer(partition, Math.Max(PeerWatermarkMax, _peerWatermark));
         ulong own = Math.Max(Shard.GcWatermarks.InEffect(partition), PeerWatermarkMax);
-        var watermarks = new ExchangeWatermarks(own, _peerProven, RestoresSync ? _peerWatermark : 0);
+        var watermarks = new ExchangeWatermarks(own, _peerProven, RestoresSync ? _peerWatermark : 0)
+        {
+            CopiesOldTombstones = Shard.CopiesOldTombstones(partition),
+        };
         if (exchange.OnPeerRoots(isInSync, roots, watermarks))
             Advance();
         else

@@ -37,9 +37,10 @@ internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
     {
         if (shard.RefusesFetched(key))
             return new ApplyResult(ApplyOutcome.Applied, false, Version.None, false, null);
+        bool copiesOld = shard.CopiesOldTombstones(key.Partition);
         ApplyResult applied = shard.PromiseFence.Rejects(key, fetched, finished, out Version bound)
             ? new ApplyResult(ApplyOutcome.RejectedByPromise, false, bound, false, null)
-            : shard.Rows.Restore(key, fetched, untrustedBelow, finished, shard.Outbox);
+            : shard.Rows.Restore(key, fetched, untrustedBelow, finished, shard.Outbox, copiesOld);
         if (applied.Outcome != ApplyOutcome.RejectedByPromise)
             return applied;
         if (shard.IsInSync(key.Partition))
@@ -48,7 +49,7 @@ internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
         }
         else if (shard.Promises.TrySuspend(key, out Version promised))
         {
-            applied = shard.Rows.Restore(key, fetched, untrustedBelow, finished, shard.Outbox);
+            applied = shard.Rows.Restore(key, fetched, untrustedBelow, finished, shard.Outbox, copiesOld);
             shard.Promises.Reinstate(key, promised, wasBypassed: applied.Outcome == ApplyOutcome.Applied);
             if (applied.Outcome == ApplyOutcome.Applied)
                 shard.SetLocallyInSync(key.Partition, false);

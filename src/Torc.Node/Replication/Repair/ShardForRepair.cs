@@ -30,6 +30,10 @@ internal sealed class ShardForRepair(Shard shard) : ShardCore(shard)
     // The shard's state and functions.
     // Whether an in-sync replica must still pull the writes that it missed, because its replica set is shrinking.
     public bool IsBehind(int partition) => Shard.IsBehind(partition);
+    // An eviction keeps the value's version, so it can lie below the GC watermark before all replicas have it. A cache
+    // replica that is catching up needs such a tombstone, because it may replace a member of the quorum that has it.
+    public bool CopiesOldTombstones(ushort partition) =>
+        Options.Eviction != EvictionPolicy.None && !IsInSync(partition);
     public bool IsBeingRepairedByRead(in RecordKey key) => Shard.IsBeingRepairedByRead(key);
     public bool IsLocallyInSync(int partition) => Shard.IsLocallyInSync(partition); // within this data center
     public bool IsLogDurableUpTo(long offset) => Shard.IsLogDurableUpTo(offset);

@@ -401,9 +401,12 @@ internal sealed class LocalRows(
     /// <summary>
     /// Merges a row that a repair has fetched from a peer. The peer may have missed deletes at or below
     /// <paramref name="untrustedBelow"/>, so such an old row is accepted only if this replica has the key; 0 accepts
-    /// rows of any age. A tombstone that would only be collected again is ignored.
+    /// rows of any age. A tombstone that would only be collected again is ignored, unless
+    /// <paramref name="copiesOldTombstones"/> is set.
     /// </summary>
-    public ApplyResult Restore(in RecordKey key, in RowView fetched, ulong untrustedBelow, ColdRead? finished, Outbox outbox)
+    public ApplyResult Restore(
+        in RecordKey key, in RowView fetched, ulong untrustedBelow, ColdRead? finished, Outbox outbox,
+        bool copiesOldTombstones = false)
     {
         FindOutcome found = Read(key, finished, outbox, out RowView current, out RecordView record, out ColdRead? cold);
         if (found == FindOutcome.Cold)
@@ -416,7 +419,8 @@ internal sealed class LocalRows(
         if (IsPromised(key, fetched, current, outbox, out ApplyResult refused))
             return refused;
         ulong watermark = gcWatermarks.InEffect(key.Partition);
-        if (fetched.MaxVersion.Stamp <= untrustedBelow || (fetched.MaxVersion.Stamp <= watermark && IsTombstone(fetched)))
+        bool isCollected = fetched.MaxVersion.Stamp <= watermark && IsTombstone(fetched) && !copiesOldTombstones;
+        if (fetched.MaxVersion.Stamp <= untrustedBelow || isCollected)
             return new ApplyResult(ApplyOutcome.Applied, false, current.MaxVersion, false, null);
         if (untrustedBelow != 0 && !isDamaged)
             return Apply(key, fetched, current, record.Location, outbox);

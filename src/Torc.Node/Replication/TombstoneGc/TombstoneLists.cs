@@ -87,6 +87,10 @@ internal sealed class TombstoneLists(ShardForTombstoneGc shard)
         if (shard.GcWatermarks.Of(key.Partition) is var own && own.ClosedUpTo > own.GcWatermark
             && tombstone.MaxVersion.Stamp <= own.ClosedUpTo)
             list.MarkStragglers();
+        // A replica that is catching up may copy a tombstone that its peer is about to collect.
+        else if (!shard.IsInSync(key.Partition)
+            && tombstone.MaxVersion.Stamp <= shard.GcWatermarks.InEffect(key.Partition))
+            list.MarkStragglers();
     }
 
     /// <summary>Lists a tombstone that a scan has found.</summary>

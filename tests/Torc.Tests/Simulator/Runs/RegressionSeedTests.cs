@@ -33,6 +33,8 @@ public sealed class RegressionSeedTests
     [InlineData(179_958_002_000_127, "--indexes --minutes 0.5")]
     // A hint waits for the read of a tombstone that two replicas have collected, and the next watermark for the hint.
     [InlineData(179_958_074_700_374, "--paging --minutes 0.25")]
+    // A new replica of a cache replaces one of the two that have evicted a key below the watermark.
+    [InlineData(179_958_255_800_035, "--cache --minutes 0.5")]
     [Trait("Category", "Long")]
     public void The_run_breaks_no_invariant(ulong seed, string options)
     {
